@@ -80,6 +80,15 @@ impl Feed<UdpPort> {
     ) -> Result<Feed<UdpPort>, Error> {
         Ok(Feed::new(FeedHandler::join(addresses, FeedOptions::default())?, snapshots))
     }
+
+    /// Gets the feed over TCP from one of `servers`, for a host without multicast: see [`FeedHandler::over_tcp`].
+    /// [`settings::feed_tcp`](crate::settings::feed_tcp) reads them from a text.
+    pub fn connect(
+        servers: Vec<SnapshotServer>,
+        snapshots: Option<SnapshotServer>,
+    ) -> Feed<UdpPort> {
+        Feed::new(FeedHandler::over_tcp(servers, FeedOptions::default()), snapshots)
+    }
 }
 
 impl<P: Port> Feed<P> {
@@ -143,6 +152,14 @@ impl<P: Port> Feed<P> {
         Err(Error::NotReady(match () {
             _ if self.is_damaged => "the books are wrong: messages were lost for good",
             _ if self.handler.finished() => return Ok(&self.books),
+            _ if !is_heard && self.handler.ports().is_empty() => match self.handler.tcp_error() {
+                Some(SnapshotError::Refused(_)) => {
+                    "the feed's server refuses the login: check user and password, and ask whether the day has begun"
+                }
+                _ => {
+                    "the feed's server does not answer: check its address, and ask whether this host is on the feed's list"
+                }
+            },
             _ if !is_heard && self.handler.is_source_specific() => {
                 "the feed is silent: check its groups, the interface and the sources. For a group in 232.0.0.0/8, name \
                  every address from which the venue sends"

@@ -5,6 +5,7 @@ use crate::Error;
 use crate::broker::BrokerConfig;
 use crate::subscriber::{FeedAddresses, SnapshotServer};
 use rialto_base::types::parse_hex;
+use rialto_base::types::{Alpha, User};
 use rialto_net::facing;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, ToSocketAddrs};
 
@@ -123,15 +124,33 @@ pub fn sources(list: &str) -> Result<Vec<Ipv4Addr>, Error> {
 
 /// A server of snapshots: `host:port`, or with a login `user:password@host:port`.
 pub fn snapshots(text: &str) -> Result<SnapshotServer, Error> {
-    let (login, at) = text.rsplit_once('@').unwrap_or((":", text));
-    let login = login
-        .split_once(':')
-        .and_then(|(user, password)| user.parse().ok().zip(password.parse().ok()));
-    let wrong = || {
-        Error::Invalid("snapshots: a login is user:password, of at most 6 and 10 characters".into())
-    };
-    let (user, password) = login.ok_or_else(wrong)?;
+    let (user, password, at) = login("snapshots", text)?;
     Ok(SnapshotServer::new(address("snapshots", at)?.into()).with_login(user, password))
+}
+
+/// The servers of the feed over TCP: `host:port` of each node, with commas between them. `user:password@` may stand before them.
+///
+/// # Errors
+/// [`Error::Invalid`].
+pub fn feed_tcp(text: &str) -> Result<Vec<SnapshotServer>, Error> {
+    let (user, password, list) = login("feed_tcp", text)?;
+    let server = |at: &str| {
+        Ok(SnapshotServer::new(address("feed_tcp", at.trim())?.into()).with_login(user, password))
+    };
+    list.split(',').map(server).collect()
+}
+
+/// The user and the password before an `@`, and the text behind it.
+fn login<'a>(setting: &str, text: &'a str) -> Result<(User, Alpha<10>, &'a str), Error> {
+    let (login, rest) = text.rsplit_once('@').unwrap_or((":", text));
+    let login = login.split_once(':');
+    let login =
+        login.and_then(|(user, password)| Some((user.parse().ok()?, password.parse().ok()?, rest)));
+    login.ok_or_else(|| {
+        Error::Invalid(format!(
+            "{setting}: a login is user:password, of at most 6 and 10 characters"
+        ))
+    })
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 //! Follows both lines with repair, as any subscriber's program would, and shows the messages, a
 //! book, or records the day. [`FeedHandler`] does the work; this file is the arguments, and the start with them.
 
+mod file;
 mod follower;
 mod late;
 mod levels;
@@ -53,6 +54,9 @@ use view::View;
       --request 10.1.0.1:9103 --interface 10.1.0.7 --snapshot 10.1.0.1:9104
   rialto feed --source 10.1.0.1,10.1.0.2   join only for these senders, as groups in 232/8 need
   rialto feed --record day.itch --from 1   also write a file: u16 length + message (BINARYFILE)
+  rialto feed --tcp 10.1.0.1:9120 --book ALPH    over TCP, on a host without multicast
+  rialto feed --file day.itch --book ALPH  the last book of an ITCH file, a pcap or a stored day
+  rialto feed --file day.pcap --quiet      only the summary, with the gaps of the capture
   rialto feed --loss 0.2 --from 1 --quiet --json --seconds 10   discard every fifth datagram
   rialto feed --group-a 239.192.0.1:9101 --group-b 239.192.0.2:9102 \\
       --request 10.1.0.1:9103 --interface 10.1.0.7")]
@@ -63,6 +67,19 @@ pub struct Arguments {
     /// A member's sheet from `rialto init`, instead of the configuration. It has the feed of level 3
     #[arg(long, value_name = "FILE", conflicts_with_all = ["config", "group_a", "group_b"])]
     sheet: Option<PathBuf>,
+    /// Read a recording instead of the lines: an ITCH 5.0 file or a pcap, plain or gzipped, or a stored day's directory
+    #[arg(long, value_name = "FILE", conflicts_with_all = [
+        "config", "sheet", "level", "group_a", "group_b", "request", "interface", "interface_a", "interface_b", "source",
+        "snapshot", "no_snapshot", "seconds", "loss",
+    ])]
+    file: Option<PathBuf>,
+    /// Get the feed over TCP from these servers (rialto serve), with commas between them, and not from the lines.
+    /// RIALTO_SNAPSHOT_LOGIN=NAME:PASSWORD logs in
+    #[arg(long, value_name = "HOST:PORT", conflicts_with_all = [
+        "config", "sheet", "file", "level", "group_a", "group_b", "request", "interface", "interface_a", "interface_b", "source",
+        "loss",
+    ])]
+    tcp: Option<String>,
     /// Depth: 1 best bid and offer, 2 price levels, 3 every order; or candles. `rialto serve` sends all but 3
     #[arg(long, value_enum, default_value = "3", hide_possible_values = true)]
     level: Level,
@@ -81,8 +98,8 @@ pub struct Arguments {
     #[command(flatten)]
     lines: LineInterfaces,
     /// Follow only this session (10 characters) [default: the first one received]
-    #[arg(long)]
-    session: Option<String>,
+    #[arg(long, value_parser = parse_session)]
+    session: Option<SessionName>,
     /// First message to print; 0 = from now on. A book needs a snapshot, or the day from message 1 on
     /// [default: 0, 1 with --book]
     #[arg(long, value_name = "NUMBER")]
@@ -175,19 +192,50 @@ impl LineInterfaces {
 /// Runs the command. Exit code 1 when messages were lost or contradict each other, no session was heard, it does not
 /// have the wanted symbol, or two venues send to the groups.
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+    if let Some(path) = &a.file {
+        return file::run(&a, path);
+    }
+    let options = options(&a)?;
+    let (handler, about) = match &a.tcp {
+        Some(servers) => (over_tcp(&a, servers, options)?, format!("feed over TCP from {servers}")),
+        None => on_lines(&a, options)?,
+    };
+    let view = view(&a, options.from)?;
+    if !a.json {
+        eprintln!("{about}");
+    }
+    follow(&a, handler, view, options.from)
+}
+
+fn over_tcp(
+    a: &Arguments,
+    servers: &str,
+    options: FeedOptions,
+) -> anyhow::Result<FeedHandler<TestPort>> {
+    let login = std::env::var("RIALTO_SNAPSHOT_LOGIN").map(|login| login + "@").unwrap_or_default();
+    let mut handler =
+        FeedHandler::over_tcp(rialto_client::settings::feed_tcp(&(login + servers))?, options);
+    late::server(a, None, None)?.into_iter().for_each(|server| handler.take_snapshot(server));
+    Ok(handler)
+}
+
+/// Joins both lines. The text says where they are.
+fn on_lines(
+    a: &Arguments,
+    options: FeedOptions,
+) -> anyhow::Result<(FeedHandler<TestPort>, String)> {
     let sheet = a.sheet.as_ref().map(Sheet::read).transpose()?;
     let (addresses, config) = match &sheet {
-        Some(sheet) => (addresses_of_sheet(&a, sheet)?, None),
-        None => addresses(&a)?,
+        Some(sheet) => (addresses_of_sheet(a, sheet)?, None),
+        None => addresses(a)?,
     };
     let snapshot = match a.level {
         Level::Candles if a.snapshot.is_some() => {
             bail!("--snapshot: candles have no books; use --level 1, 2 or 3")
         }
         Level::Candles => None,
-        _ => late::server(&a, config.as_ref().map(|config| &config.exchange), sheet.as_ref())?,
+        _ => late::server(a, config.as_ref().map(|config| &config.exchange), sheet.as_ref())?,
     };
-    let options = options(&a)?;
     let drop_per_million = per_million(a.loss)?;
     let venue =
         config.as_ref().filter(|_| a.level.beside().is_none()).map(|config| &config.exchange);
@@ -199,6 +247,51 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     if let Some(server) = snapshot {
         handler.take_snapshot(server);
     }
+    let [on_a, on_b] = lines;
+    let interfaces = if on_a == on_b { on_a.to_string() } else { format!("{on_a} and {on_b}") };
+    let repair = match addresses.repair.as_slice() {
+        [] => "none".to_string(),
+        servers => servers.iter().map(|s| s.to_string()).collect::<Vec<_>>().join(", "),
+    };
+    let FeedAddresses { group_a, group_b, .. } = addresses;
+    Ok((handler, format!("feed {group_a} and {group_b} on {interfaces}, repair {repair}")))
+}
+
+/// Follows the feed to its end, and prints the summary. `from`: first message wanted.
+fn follow(
+    a: &Arguments,
+    handler: FeedHandler<TestPort>,
+    view: View,
+    from: u64,
+) -> anyhow::Result<ExitCode> {
+    let stop = Arc::new(AtomicBool::new(false));
+    for signal in [signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM] {
+        signal_hook::flag::register(signal, stop.clone()).context("cannot handle signals")?;
+    }
+    let clock = SystemClock::new();
+    let mut runner = RunnerOptions::new(clock, stop.clone());
+    runner.park_fds = handler.ports().iter().filter_map(|p| p.poll_fd()).collect();
+    let outcome = Arc::new(Mutex::new(Outcome::default()));
+    let follower = Follower::new(a, handler, view, from, stop, outcome.clone());
+    Runner::new("feed", vec![Box::new(follower)], runner).run_here()?;
+    let outcome = std::mem::take(&mut *outcome.lock().unwrap_or_else(|e| e.into_inner()));
+    match outcome.failure {
+        // Whoever read our output has seen enough.
+        Some(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(ExitCode::SUCCESS),
+        Some(error) => return Err(error).context("output cannot be written"),
+        None if a.json => {
+            say!("{}", outcome.json());
+            if let Some(why) = outcome.why_none() {
+                eprintln!("{why}");
+            }
+        }
+        None => say!("{}", outcome.text()),
+    }
+    Ok(if outcome.is_good() { ExitCode::SUCCESS } else { ExitCode::from(1) })
+}
+
+/// `from`: first message wanted.
+fn view(a: &Arguments, from: u64) -> anyhow::Result<View> {
     let record = match &a.record {
         None => None,
         Some(path) => {
@@ -216,47 +309,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
                 .with_context(|| format!("--book {name}: a symbol has up to 8 characters"))?,
         ),
     };
-    let stop = Arc::new(AtomicBool::new(false));
-    for signal in [signal_hook::consts::SIGINT, signal_hook::consts::SIGTERM] {
-        signal_hook::flag::register(signal, stop.clone()).context("cannot handle signals")?;
-    }
-    if !a.json {
-        eprintln!(
-            "feed {} and {} on {}, repair {}",
-            addresses.group_a,
-            addresses.group_b,
-            if lines[0] == lines[1] {
-                lines[0].to_string()
-            } else {
-                format!("{} and {}", lines[0], lines[1])
-            },
-            match addresses.repair.as_slice() {
-                [] => "none".to_string(),
-                servers => servers.iter().map(|s| s.to_string()).collect::<Vec<_>>().join(", "),
-            }
-        );
-    }
-    let clock = SystemClock::new();
-    let mut runner = RunnerOptions::new(clock, stop.clone());
-    runner.park_fds = handler.ports().into_iter().filter_map(|p| p.poll_fd()).collect();
-    let outcome = Arc::new(Mutex::new(Outcome::default()));
-    let view = View::new(&a, symbol, record, options.from);
-    let follower = Follower::new(&a, handler, view, options.from, stop, outcome.clone());
-    Runner::new("feed", vec![Box::new(follower)], runner).run_here()?;
-    let outcome = std::mem::take(&mut *outcome.lock().unwrap_or_else(|e| e.into_inner()));
-    match outcome.failure {
-        // Whoever read our output has seen enough.
-        Some(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(ExitCode::SUCCESS),
-        Some(error) => return Err(error).context("output cannot be written"),
-        None if a.json => {
-            say!("{}", outcome.json());
-            if let Some(why) = outcome.why_none() {
-                eprintln!("{why}");
-            }
-        }
-        None => say!("{}", outcome.text()),
-    }
-    Ok(if outcome.is_good() { ExitCode::SUCCESS } else { ExitCode::from(1) })
+    Ok(View::new(a, symbol, record, from))
 }
 
 /// What a configuration says beside addresses.
@@ -321,21 +374,19 @@ fn configured(a: &Arguments) -> anyhow::Result<(Config, FeedConfig, Vec<SocketAd
 }
 
 fn options(a: &Arguments) -> anyhow::Result<FeedOptions> {
-    let session = match &a.session {
-        None => None,
-        Some(name) if name.len() == 10 => SessionName::new(name),
-        Some(name) => {
-            bail!("--session {name}: a session name has 10 characters, such as RIALTOA318")
-        }
-    };
     let from = a.from.unwrap_or(u64::from(a.book.is_some() || a.snapshot.is_some()));
     if a.book.is_some() && from != 1 {
         bail!("--from {from}: --book needs the day from message 1 on; leave --from out");
     }
-    Ok(FeedOptions { session, from, ..FeedOptions::default() })
+    Ok(FeedOptions { session: a.session, from, ..FeedOptions::default() })
 }
 
-fn per_million(share: f64) -> anyhow::Result<u32> {
+pub(super) fn parse_session(name: &str) -> Result<SessionName, &'static str> {
+    let session = SessionName::new(name).filter(|_| name.len() == 10);
+    session.ok_or("a session name has 10 characters, such as RIALTOA318")
+}
+
+pub(super) fn per_million(share: f64) -> anyhow::Result<u32> {
     if !(0.0..1.0).contains(&share) {
         bail!("--loss {share}: must be a share from 0 to below 1, such as 0.05");
     }

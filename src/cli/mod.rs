@@ -25,6 +25,7 @@ mod man;
 mod minutes;
 mod order;
 mod output;
+mod play;
 mod record;
 mod replay;
 mod restore;
@@ -61,6 +62,7 @@ enum Command {
     Admin(Box<admin::Arguments>),
     Order(order::Arguments),
     Feed(feed::Arguments),
+    Play(play::Arguments),
     Load(load::Arguments),
     Serve(serve::Arguments),
     Replay(replay::Arguments),
@@ -105,6 +107,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Admin(a) => admin::run(*a),
         Command::Order(a) => order::run(a),
         Command::Feed(a) => feed::run(a),
+        Command::Play(a) => play::run(a),
         Command::Load(a) => load::run(a),
         Command::Serve(a) => serve::run(a),
         Command::Replay(a) => replay::run(a),

@@ -6,6 +6,7 @@
 //! orders rest and trade. Not for days that anybody needs.
 
 use crate::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
+use crate::traders::Traders;
 use rialto_base::agent::{Agent, AgentPanic, Runner, RunnerOptions, join_all};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::ring::Producer;
@@ -20,7 +21,6 @@ use rialto_path::board::EngineStatus;
 use rialto_path::engine::Engine;
 use rialto_path::sequencer::Inbound;
 use rialto_store::{Day, Storage, files};
-use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -38,7 +38,7 @@ pub struct Filler {
     engine: Engine,
     status: Arc<EngineStatus>,
     ring: Producer,
-    traders: Traders,
+    messages: Messages,
     clock: SystemClock,
     stop: Arc<AtomicBool>,
     runners: Vec<rialto_base::agent::RunnerHandle>,
@@ -93,9 +93,9 @@ impl Filler {
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
-        let traders = Traders::new(&genesis, seed);
+        let messages = Messages::new(&genesis, seed);
         let mut filler =
-            Filler { day, inbound, engine, status, ring, traders, clock, stop, runners };
+            Filler { day, inbound, engine, status, ring, messages, clock, stop, runners };
         for slot in 0..genesis.sessions.len() as u16 {
             filler.put(&login(SessionSlot(slot), now));
         }
@@ -105,7 +105,7 @@ impl Filler {
 
     /// From now on nearly every order trades: 10 commands make 8 matches. In the usual flow most orders are canceled.
     pub fn trade_heavily(&mut self) {
-        self.traders.heavy = Some(0);
+        self.messages.heavy = Some(0);
     }
 
     /// Where the day lies.
@@ -129,7 +129,7 @@ impl Filler {
         let mut pushed = self.inbound.next_seq().0 - 1;
         while self.status.applied().0 < commands {
             while pushed < commands && self.ring.free() > 0 {
-                let command = self.traders.next();
+                let command = self.messages.next();
                 if !self.push(&command) {
                     break;
                 }
@@ -193,21 +193,19 @@ fn login(session: SessionSlot, now: Nanos) -> Command<'static> {
     Command::Login(Login { dead_time_ms: 15_000, ..Login::plain(session, 1, now) })
 }
 
-/// Turns the flow into messages of sessions.
-struct Traders {
+/// The flow as messages of sessions, without an end.
+struct Messages {
     flow: Synthetic,
     options: SyntheticOptions,
     symbols: Vec<SymbolSpec>,
-    /// Next client sequence and reference, by session.
-    next: Vec<(u64, u32)>,
-    /// Session, reference and total of orders that may rest.
-    orders: BTreeMap<u64, (u16, Urn, u32)>,
+    sessions: u64,
+    traders: Traders,
     /// Commands since [`Filler::trade_heavily`].
     heavy: Option<u64>,
 }
 
-impl Traders {
-    fn new(genesis: &Genesis, seed: u64) -> Traders {
+impl Messages {
+    fn new(genesis: &Genesis, seed: u64) -> Messages {
         let symbols = genesis.symbols.clone();
         let resting = genesis.capacities.orders_max as u64 / 2 / symbols.len() as u64;
         let options = SyntheticOptions {
@@ -218,8 +216,9 @@ impl Traders {
             resting: Some(resting.clamp(10, 100_000)),
         };
         let flow = Synthetic::new(&options).expect("made for these symbols");
-        let next = vec![(1, 1); genesis.sessions.len()];
-        Traders { flow, options, symbols, next, orders: BTreeMap::new(), heavy: None }
+        let sessions = genesis.sessions.len();
+        let traders = Traders::new(sessions);
+        Messages { flow, options, symbols, sessions: sessions as u64, traders, heavy: None }
     }
 
     fn next(&mut self) -> Command<'static> {
@@ -229,19 +228,10 @@ impl Traders {
                 self.flow = Synthetic::new(&self.options).expect("as before");
                 continue;
             };
-            if let Some((session, body)) = self.translate(&command) {
-                let row = &mut self.next[session as usize];
-                let client_seq = row.0;
-                row.0 += 1;
-                let head = MessageHead {
-                    session: SessionSlot(session),
-                    verdict: Verdict::Ok as u8,
-                    body: 0,
-                    generation: 1,
-                    client_seq,
-                    received: Nanos(0),
-                };
-                return Command::Message(head, body);
+            let session = SessionSlot((command.order_id % self.sessions) as u16);
+            let symbol = self.symbols[usize::from(command.symbol)].symbol;
+            if let Some(command) = self.traders.command(&command, session, symbol, Nanos(0)) {
+                return command;
             }
         }
     }
@@ -269,50 +259,6 @@ impl Traders {
             quantity: Quantity(lots * of.lot.0),
             expect_resting: None,
         })
-    }
-
-    fn translate(&mut self, c: &FlowCommand) -> Option<(u16, MessageBody)> {
-        match c.op {
-            FlowOp::New | FlowOp::Immediate => {
-                let session = (c.order_id % self.next.len() as u64) as u16;
-                let row = &mut self.next[session as usize];
-                let urn = Urn(row.1);
-                row.1 += 1;
-                let rests = c.op == FlowOp::New;
-                if rests {
-                    self.orders.insert(c.order_id, (session, urn, c.quantity.0));
-                }
-                let enter = Enter {
-                    urn,
-                    quantity: c.quantity,
-                    price: u64::from(c.price.0),
-                    symbol: self.symbols[c.symbol as usize].symbol,
-                    account: Alpha::BLANK,
-                    min_quantity: Quantity(0),
-                    cl_ord_id: Alpha::BLANK,
-                    side: c.side.letter(),
-                    tif: if rests { b'0' } else { b'3' },
-                    display: b'Y',
-                    capacity: b'A',
-                    iso: b'N',
-                    cross: b'N',
-                    flags: 0,
-                    group: [0; 2],
-                    zero: 0,
-                };
-                Some((session, MessageBody::Enter(enter)))
-            }
-            FlowOp::Cancel => {
-                let (session, urn, _) = self.orders.remove(&c.order_id)?;
-                Some((session, MessageBody::Cancel(Cancel { urn, quantity: Quantity(0) })))
-            }
-            FlowOp::Reduce => {
-                let (session, urn, total) = self.orders.get_mut(&c.order_id)?;
-                *total = total.saturating_sub(c.quantity.0);
-                let quantity = Quantity(*total);
-                Some((*session, MessageBody::Cancel(Cancel { urn: *urn, quantity })))
-            }
-        }
     }
 }
 

@@ -2,10 +2,14 @@
 //!
 //! `rialto load`, the demo and the benchmarks share this driver. Its memory does not grow with the length of a run. It must not know
 //! anything of the venue that a broker and a subscriber cannot see. [`launch`] starts the venues of the demo and the benchmarks.
+//! A [`recording`] is a feed in a file. It gives a [`flow`], and the [`player`] sends it to multicast groups.
 
 pub mod fill;
 pub mod flow;
 pub mod launch;
+pub mod player;
+pub mod recording;
+pub mod traders;
 
 mod chart;
 mod driver;
@@ -24,7 +28,7 @@ pub use timing::Timing;
 
 use std::hash::{BuildHasherDefault, Hasher};
 
-/// A table by numbers that the driver or the venue counts up. Nobody hostile chooses them, and no result depends on
+/// A table by numbers that the driver or a venue counts up. Nobody hostile chooses them, and no result depends on
 /// their order.
 #[allow(clippy::disallowed_types)]
 type Map<V> = std::collections::HashMap<u64, V, BuildHasherDefault<Multiplier>>;

@@ -1,6 +1,7 @@
 """Decoders and clients by others (interop/). `cargo test -p rialto-interop` has built the program for them."""
 
 import os
+import subprocess
 import sys
 
 from harness import REPOSITORY, Venue, config, program, run, until
@@ -69,6 +70,12 @@ def test_all_decoders_read_a_day_with_every_kind_of_act(tmp_path):
         act("close")
         until("the last auction", lambda: any(it[:1] == b"Q" and b"GAMA" in it for it in messages(day)), 30)
         recorder.stop()
+        exported = tmp_path / "exported.day"
+        with open(exported, "wb") as out:
+            words = "days", "export", node.days()[-1].name, "--format", "itch", "--config", node.file()
+            subprocess.run([program("rialto"), *words], stdout=out, check=True)
+    assert exported.read_bytes().startswith(day.read_bytes())
+    day = exported
     assert set(b"BHIKQVWY") <= {message[0] for message in messages(day)}
     print(run(INTEROP, "compare", day))
     itchfeed_agrees(day, decoded)

@@ -45,7 +45,7 @@ impl Market {
     /// # Errors
     /// As [`Market::join`].
     pub fn new(feed: Feed<UdpPort>, options: Options) -> Result<Market, Error> {
-        let fds = feed.handler().ports().into_iter().filter_map(Port::poll_fd).collect();
+        let fds = feed.handler().ports().iter().filter_map(Port::poll_fd).collect();
         let follower = Follower {
             feed,
             clock: SystemClock::new(),

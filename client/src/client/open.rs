@@ -30,6 +30,8 @@ pub struct ClientSettings<'a> {
     pub repair: Option<&'a str>,
     /// The addresses from which the venue sends the feed.
     pub sources: Option<&'a str>,
+    /// The feed over TCP, in place of the lines, also of a sheet's: see [`settings::feed_tcp`].
+    pub feed_tcp: Option<&'a str>,
     /// For a late join. `None`: the earlier part of the day comes by repair, as events.
     pub snapshots: Option<&'a str>,
     /// This host's address on the exchange's network. `None`: the one that leads to the exchange.
@@ -78,10 +80,21 @@ impl<'a> ClientSettings<'a> {
     }
 
     fn feed(&self) -> Result<Option<FeedAddresses>, Error> {
-        let addresses = [self.feed_a, self.feed_b, self.repair, self.sources, self.snapshots];
-        let is_wanted = self.sheet.is_some()
-            || addresses.iter().chain(&[self.interface_a, self.interface_b]).any(Option::is_some);
-        if !is_wanted {
+        let of_lines = [
+            self.feed_a,
+            self.feed_b,
+            self.repair,
+            self.sources,
+            self.interface_a,
+            self.interface_b,
+        ];
+        let names_lines = of_lines.iter().any(Option::is_some);
+        if self.feed_tcp.is_some() && names_lines {
+            return Err(Error::Invalid("feed_tcp: leave the settings of the lines out".into()));
+        }
+        if self.feed_tcp.is_some()
+            || !(names_lines || self.sheet.is_some() || self.snapshots.is_some())
+        {
             return Ok(None);
         }
         let mut feed = settings::feed(
@@ -110,8 +123,12 @@ impl Client<AnyPort> {
     pub fn open(given: &ClientSettings<'_>) -> Result<Client<AnyPort>, Error> {
         let (config, addresses) = (given.session()?, given.feed()?);
         let snapshots = given.snapshots.map(settings::snapshots).transpose()?;
+        let over_tcp = given.feed_tcp.map(settings::feed_tcp).transpose()?.map(|servers| {
+            Feed::new(FeedHandler::over_tcp(servers, FeedOptions::default()), snapshots.clone())
+        });
         let own = match (settings::own_address("interface", given.interface)?, &config, &addresses)
         {
+            (_, None, None) if over_tcp.is_some() => return Ok(Client::new(None, over_tcp)),
             (_, None, None) => return Err(Error::Invalid("set gateways, feed_a, or both".into())),
             (Some(own), ..) => own,
             (_, Some(config), _) => facing(config.gateways[0])?,
@@ -143,6 +160,6 @@ impl Client<AnyPort> {
             Feed::new(handler, snapshots)
         });
         let slow_path = errand.map(|errand| SlowPath { agent: Box::new(errand), due: Nanos(0) });
-        Ok(Client { slow_path, ..Client::new(session, feed) })
+        Ok(Client { slow_path, ..Client::new(session, feed.or(over_tcp)) })
     }
 }

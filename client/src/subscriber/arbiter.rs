@@ -431,6 +431,11 @@ impl Arbiter {
         (self.next, self.end) = (0, 0);
     }
 
+    /// True from [`Arbiter::hold`] to [`Arbiter::resume`].
+    pub(super) fn is_held(&self) -> bool {
+        self.held
+    }
+
     /// True when only a snapshot can still give whole books.
     pub(super) fn needs_snapshot(&self) -> bool {
         self.is_partial && !self.finished

@@ -15,6 +15,8 @@
 //! | `pace` | how much to ask for |
 //! | `length` | shorter requests on a path that drops long packets |
 //! | [`snapshot`] | the books as they are now, for those who join late |
+//! | `tcp` | the feed over SoupBinTCP, in place of the lines |
+//! | `connection` | login and packets of SoupBinTCP, for both |
 //! | [`mirror`] | ITCH -> books, order by order |
 //! | `tape` | ITCH -> trades, each share once |
 
@@ -22,6 +24,7 @@
 
 mod addresses;
 pub mod arbiter;
+mod connection;
 mod holes;
 mod length;
 pub mod mirror;
@@ -31,6 +34,7 @@ pub mod repair;
 mod senders;
 pub mod snapshot;
 mod tape;
+mod tcp;
 #[cfg(test)]
 mod tests;
 mod timeout;
@@ -54,6 +58,7 @@ use rialto_net::UdpPort;
 use rialto_net::udp::is_source_specific;
 use snapshot::Joining;
 use std::net::SocketAddrV4;
+use tcp::TcpFeed;
 
 /// Bursts taken from each port in one poll: bounds a poll at 64 x 64 datagrams.
 const BURSTS_MAX: usize = 64;
@@ -61,17 +66,25 @@ const BURSTS_MAX: usize = 64;
 /// After so much silence of a line, and then this often, its group is joined again: five heartbeats of one second.
 const JOIN_AGAIN_NS: u64 = 5_000_000_000;
 
-/// Follows one feed: two joined ports, one port for repair.
+/// Follows one feed: on two joined ports with one port for repair, or over TCP.
 pub struct FeedHandler<P: Port> {
-    line_a: P,
-    line_b: P,
-    request: P,
-    servers: Vec<SocketAddrV4>,
+    way: Way<P>,
     arbiter: Arbiter,
+    joining: Option<Joining>,
+}
+
+enum Way<P> {
+    Lines(Lines<P>),
+    Tcp(Box<TcpFeed>),
+}
+
+struct Lines<P> {
+    /// Line A, line B, and the one for requests.
+    ports: [P; 3],
+    servers: Vec<SocketAddrV4>,
     strangers: u64,
     /// When each line had a datagram last, or its group was joined again.
     heard: [Nanos; 2],
-    joining: Option<Joining>,
 }
 
 impl FeedHandler<UdpPort> {
@@ -110,8 +123,21 @@ impl<P: Port> FeedHandler<P> {
         }
         let mut arbiter = Arbiter::new(options);
         arbiter.set_servers(servers.iter().map(|server| *server.ip()));
-        let (strangers, heard) = (0, [Nanos(0); 2]);
-        FeedHandler { line_a, line_b, request, servers, arbiter, strangers, heard, joining: None }
+        let lines =
+            Lines { ports: [line_a, line_b, request], servers, strangers: 0, heard: [Nanos(0); 2] };
+        FeedHandler { way: Way::Lines(lines), arbiter, joining: None }
+    }
+
+    /// Over SoupBinTCP, from one of `servers`: `serve.snapshots.feed_listen` of each node. It connects again by itself, and goes on
+    /// with the next message. So none is ever lost. It has no ports to sleep on: poll it every millisecond.
+    ///
+    /// # Panics
+    /// Without a server.
+    pub fn over_tcp(servers: Vec<SnapshotServer>, mut options: FeedOptions) -> FeedHandler<P> {
+        options.give_up_ns = u64::MAX;
+        options.repair.gap_wait_ns = u64::MAX;
+        let way = Way::Tcp(Box::new(TcpFeed::new(servers, options.session)));
+        FeedHandler { way, arbiter: Arbiter::new(options), joining: None }
     }
 
     /// Begins with a snapshot of all books instead of the messages since [`FeedOptions::from`]: for those who join
@@ -142,49 +168,17 @@ impl<P: Port> FeedHandler<P> {
     /// Returns the datagrams taken; never blocks. `now` is read once by the caller, from any clock
     /// that does not go back.
     pub fn poll(&mut self, now: Nanos, listener: &mut impl FeedListener) -> usize {
-        let FeedHandler { line_a, line_b, request, servers, arbiter, strangers, heard, joining } =
-            self;
-        let mut taken = 0;
-        for _ in 0..BURSTS_MAX {
-            let mut burst = line_a.receive(|datagram, from| {
-                heard[0] = now;
-                arbiter.on_packet_from(Line::A, Some(from), now, datagram, listener);
-            });
-            burst += line_b.receive(|datagram, from| {
-                heard[1] = now;
-                arbiter.on_packet_from(Line::B, Some(from), now, datagram, listener);
-            });
-            burst += request.receive(|datagram, from| {
-                if servers.contains(&from) {
-                    arbiter.on_packet(Line::Repair, now, datagram, listener);
-                } else {
-                    *strangers += 1;
-                }
-            });
-            taken += burst;
-            if burst == 0 {
-                break;
-            }
-        }
-        // A switch may have forgotten a group, or the interface was removed and made again.
-        for (line, heard) in [line_a, line_b].into_iter().zip(heard) {
-            if *heard == Nanos(0) {
-                *heard = now;
-            } else if now.since(*heard) >= JOIN_AGAIN_NS {
-                *heard = now;
-                line.renew();
-            }
-        }
+        let FeedHandler { way, arbiter, joining } = self;
+        let mut taken = match way {
+            Way::Lines(lines) => lines.receive(now, arbiter, listener),
+            Way::Tcp(tcp) => tcp.poll(now, arbiter, listener),
+        };
         if let Some(joining) = joining {
             taken += joining.poll(now, arbiter, listener);
         }
-        let session = arbiter.session();
-        arbiter.tick(now, listener, |ask| {
-            let Some(session) = session else { return };
-            let header = Header { session, sequence: ask.from, count: ask.count };
-            request.send(servers[ask.server % servers.len()], |out| header.write(out));
-        });
-        request.flush();
+        if let Way::Lines(lines) = way {
+            lines.request(now, arbiter, listener);
+        }
         taken
     }
 
@@ -234,7 +228,7 @@ impl<P: Port> FeedHandler<P> {
 
     /// True if the network may demand the sources of a line: see [`FeedAddresses::sources`].
     pub(crate) fn is_source_specific(&self) -> bool {
-        [&self.line_a, &self.line_b].iter().any(|line| is_source_specific(*line.local().ip()))
+        self.ports().iter().take(2).any(|line| is_source_specific(*line.local().ip()))
     }
 
     /// True when the session has ended and everything was delivered.
@@ -244,11 +238,74 @@ impl<P: Port> FeedHandler<P> {
 
     /// Datagrams on the repair port that came from no repair server.
     pub fn strangers(&self) -> u64 {
-        self.strangers
+        if let Way::Lines(lines) = &self.way { lines.strangers } else { 0 }
     }
 
-    /// The three ports, A, B, repair: to park on, and for what they count.
-    pub fn ports(&self) -> [&P; 3] {
-        [&self.line_a, &self.line_b, &self.request]
+    /// Why a feed over TCP has no connection; `None` while it has one.
+    pub fn tcp_error(&self) -> Option<&SnapshotError> {
+        if let Way::Tcp(tcp) = &self.way { tcp.error.as_ref() } else { None }
+    }
+
+    /// The three ports, A, B, repair: to park on, and for what they count. A feed over TCP has none.
+    pub fn ports(&self) -> &[P] {
+        if let Way::Lines(lines) = &self.way { &lines.ports } else { &[] }
+    }
+}
+
+impl<P: Port> Lines<P> {
+    /// Returns the datagrams taken.
+    #[inline]
+    fn receive(
+        &mut self,
+        now: Nanos,
+        arbiter: &mut Arbiter,
+        listener: &mut impl FeedListener,
+    ) -> usize {
+        let Lines { ports: [line_a, line_b, request], servers, strangers, heard } = self;
+        let mut taken = 0;
+        for _ in 0..BURSTS_MAX {
+            let mut burst = line_a.receive(|datagram, from| {
+                heard[0] = now;
+                arbiter.on_packet_from(Line::A, Some(from), now, datagram, listener);
+            });
+            burst += line_b.receive(|datagram, from| {
+                heard[1] = now;
+                arbiter.on_packet_from(Line::B, Some(from), now, datagram, listener);
+            });
+            burst += request.receive(|datagram, from| {
+                if servers.contains(&from) {
+                    arbiter.on_packet(Line::Repair, now, datagram, listener);
+                } else {
+                    *strangers += 1;
+                }
+            });
+            taken += burst;
+            if burst == 0 {
+                break;
+            }
+        }
+        // A switch may have forgotten a group, or the interface was removed and made again.
+        for (line, heard) in [line_a, line_b].into_iter().zip(heard) {
+            if *heard == Nanos(0) {
+                *heard = now;
+            } else if now.since(*heard) >= JOIN_AGAIN_NS {
+                *heard = now;
+                line.renew();
+            }
+        }
+        taken
+    }
+
+    /// Sends the repair requests that are due.
+    #[inline]
+    fn request(&mut self, now: Nanos, arbiter: &mut Arbiter, listener: &mut impl FeedListener) {
+        let Lines { ports: [.., request], servers, .. } = self;
+        let session = arbiter.session();
+        arbiter.tick(now, listener, |ask| {
+            let Some(session) = session else { return };
+            let header = Header { session, sequence: ask.from, count: ask.count };
+            request.send(servers[ask.server % servers.len()], |out| header.write(out));
+        });
+        request.flush();
     }
 }

@@ -12,6 +12,7 @@ use super::arbiter::{Arbiter, FeedListener};
 use link::Link;
 use rialto_base::types::units::SECOND;
 use rialto_base::types::{Alpha, Nanos, SessionName, User};
+use rialto_base::wire::soup::LoginRequest;
 use std::io;
 use std::net::SocketAddr;
 
@@ -43,6 +44,11 @@ impl std::fmt::Debug for Password {
 }
 
 impl SnapshotServer {
+    /// The request for `session` from message `sequence` on.
+    pub(super) fn login(&self, session: SessionName, sequence: u64) -> LoginRequest {
+        LoginRequest { user: self.user, password: self.password.0, session, sequence }
+    }
+
     /// A server that asks nobody for a name.
     pub fn new(address: SocketAddr) -> SnapshotServer {
         SnapshotServer { address, user: User::BLANK, password: Password(Alpha::BLANK) }
@@ -169,7 +175,7 @@ impl Joining {
 
     /// Whether the server refused for a reason that may pass.
     fn asks_again(&mut self, now: Nanos) -> bool {
-        if !self.link.as_ref().is_some_and(|link| link.is_refused_for_now) {
+        if !self.link.as_ref().is_some_and(|link| link.is_refused_for_now()) {
             return false;
         }
         self.ask_at = now.plus(AGAIN_NS);
@@ -180,7 +186,7 @@ impl Joining {
     /// day's, says nothing against the server.
     fn pause(&mut self, now: Nanos, error: &SnapshotError, begun: u64) {
         let link = self.link.as_ref();
-        let is_for_now = link.is_some_and(|link| link.is_refused_for_now || link.begun != begun);
+        let is_for_now = link.is_some_and(|link| link.is_refused_for_now() || link.begun != begun);
         self.ask_at = match is_for_now || error.may_pass() {
             true => now.plus(self.pause_ns),
             false => Nanos(u64::MAX),

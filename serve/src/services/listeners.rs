@@ -100,8 +100,11 @@ fn bind_snapshots(config: &Config) -> anyhow::Result<Option<snapshots::Listener>
     }
     let place = format!("serve.snapshots.listen = {}: cannot listen there", config.listen);
     match snapshots::Listener::bind(config) {
-        Ok(listener) => Ok(Some(listener)),
-        Err(error) if config.is_named => Err(error).context(place),
+        Ok(listener) => Ok(Some(listener.with_feed().with_context(|| {
+            let address = config.feed_listen.unwrap_or(config.listen);
+            format!("serve.snapshots.feed_listen = {address}: cannot listen there")
+        })?)),
+        Err(error) if config.is_named || config.feed_listen.is_some() => Err(error).context(place),
         Err(error) => {
             tracing::warn!("{place}: {error}. Subscribers who join late get no snapshot");
             Ok(None)

@@ -105,11 +105,41 @@ impl FeedMessage {
         self.put(out)
     }
 
-    /// Reads one block of the feed. The length must be the message's own.
+    /// Reads one block of the feed. The length must be the message's own. Other venues' Add Order with attribution (F) gives
+    /// [`FeedMessage::Add`].
     #[inline]
     pub fn decode(block: &[u8]) -> Result<FeedMessage, ItchError> {
-        Self::get_exact(block).map_err(ItchError::of)
+        match Self::get_exact(block) {
+            Err(Fault::UnknownType(ATTRIBUTED_ADD)) => attributed_add(block),
+            decoded => decoded.map_err(ItchError::of),
+        }
     }
+}
+
+/// The letter of an Add that is followed by its firm's name.
+const ATTRIBUTED_ADD: u8 = b'F';
+/// The letters and lengths of the standard's messages that rialto does not send.
+const OTHER_MESSAGES: [(u8, usize); 5] =
+    [(ATTRIBUTED_ADD, Add::SIZE + 4), (b'L', 26), (b'h', 21), (b'N', 20), (b'O', 48)];
+
+#[cold]
+fn attributed_add(block: &[u8]) -> Result<FeedMessage, ItchError> {
+    match Add::get(block).map_err(ItchError::of)? {
+        (add, [_, _, _, _]) => Ok(FeedMessage::Add(add)),
+        _ => Err(ItchError::Length),
+    }
+}
+
+/// The length of the standard's message with this letter. `None` if ITCH 5.0 has none.
+pub fn message_length(letter: u8) -> Option<usize> {
+    let own = FeedMessage::LAYOUTS.iter().filter_map(|layout| Some((layout.letter?, layout.size)));
+    own.chain(OTHER_MESSAGES).find(|message| message.0 == letter).map(|message| message.1)
+}
+
+/// The [`Prefix`] of a message of any type. `None` if the block is too short for one.
+#[inline]
+pub fn prefix_of(block: &[u8]) -> Option<Prefix> {
+    Some(Prefix::get(block.get(1..)?).ok()?.0)
 }
 
 /// Why a block of the feed cannot be read.

@@ -244,3 +244,16 @@ impl<'a> Packet<'a> {
         })
     }
 }
+
+/// The text of the Debug packet with which the feed over TCP says how far the lines are: `next 1234`.
+const NEXT: &str = "next ";
+
+/// That text, for the number of the lines' next message.
+pub fn next_text(number: u64) -> String {
+    format!("{NEXT}{number}")
+}
+
+/// The number in a [`next_text`]; `None` for any other text.
+pub fn next_in(text: &[u8]) -> Option<u64> {
+    str::from_utf8(text).ok()?.strip_prefix(NEXT)?.parse().ok()
+}

@@ -22,7 +22,7 @@ use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// Lists the stored days, checks them, exports a firm, packs, compresses, copies and removes them
+/// Lists the stored days, checks them, exports a firm or the feed, packs, compresses, copies and removes them
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto days                                        lists them, with the room that is left
@@ -30,6 +30,7 @@ use std::process::ExitCode;
   rialto days verify 2026-01-30
   rialto days verify --data /copy --key audit.pub    needs only the days and the public key
   rialto days export --firm ALFA --from 2026-01-26 --to 2026-01-30 > alfa.csv
+  rialto days export 2026-01-30 --format itch > day.itch
   rialto days pack                                   makes every ended day about ten times smaller
   rialto days compress 2026-01-30 --to /backup       one file, 2026-01-30.tar.gz
   rialto days copy 2026-01-30 --to /backup           the directory; continues where it was interrupted
@@ -67,9 +68,10 @@ enum Verb {
         #[arg(long, value_name = "KEY")]
         key: Vec<String>,
     },
-    /// Prints every order, change, execution, bust and act of one firm as CSV, and nothing of other firms
+    /// Prints every order, change, execution, bust and act of one firm as CSV, or a day's feed as ITCH or pcap
     ///
-    /// Each row has the times of receipt and of sequence, in UTC. Exit code 1 if a day of the range is missing.
+    /// The CSV has nothing of other firms. Each row has the times of receipt and of sequence, in UTC. Exit code 1 if a day of the
+    /// range is missing. The feed has the bytes that were sent.
     Export(export::Arguments),
     /// Packs the logs of ended days in place, to about a tenth
     ///
@@ -166,7 +168,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     match a.verb.unwrap_or(Verb::List { json: false }) {
         Verb::List { json } => list(&data, config.as_ref(), json),
         Verb::Verify { days, key } => verify_days(&data, &days, &key),
-        Verb::Export(a_export) => export::run(&a_export, &data),
+        Verb::Export(a_export) => export::run(&a_export, &data, config.as_ref()),
         Verb::Pack { days } => each(&over(&data, &days)?, |day| pack::convert(day, Form::Packed)),
         Verb::Unpack { days } => each(&over(&data, &days)?, |day| pack::convert(day, Form::Plain)),
         Verb::Compress { days, to } => {

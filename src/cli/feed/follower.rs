@@ -137,6 +137,11 @@ impl Follower {
             view.flush();
             complain(&line);
         }
+        let error = handler.tcp_error().map(ToString::to_string);
+        if let Some(line) = notices.of_tcp(error) {
+            view.flush();
+            complain(&line);
+        }
         // A book that is drawn over and over says it itself.
         if !(view.live && view.symbol.is_some()) {
             let lines = notices.due(now, standing, view.other.as_ref(), overflowed(handler));
@@ -150,8 +155,7 @@ impl Follower {
 
 /// Packets of both lines that the kernel threw away as the receive buffer was full. Two system calls.
 fn overflowed(handler: &FeedHandler<TestPort>) -> u64 {
-    let [line_a, line_b, _] = handler.ports();
-    line_a.inner().kernel_receive_drops() + line_b.inner().kernel_receive_drops()
+    handler.ports().iter().take(2).map(|line| line.inner().kernel_receive_drops()).sum()
 }
 
 /// True when nobody can read standard output any more: a pipe without a reader, a terminal that is
@@ -194,6 +198,7 @@ impl Drop for Follower {
             traded: view.whole.then_some((view.tape.shares, view.tape.busts)),
             overflowed: overflowed(&self.handler),
             path_limit: self.handler.path_limit(),
+            tcp_error: self.handler.tcp_error().map(ToString::to_string),
             snapshot: match self.handler.snapshot() {
                 Some(SnapshotState::Taken { messages, next }) => Some((*messages, *next)),
                 _ => None,

@@ -1,6 +1,6 @@
 //! What is said on standard error while a feed is followed, and how often.
 
-use super::outcome::{overflow, two_venues};
+use super::outcome::{no_connection, overflow, two_venues};
 use super::standing::Standing;
 use rialto_base::types::Nanos;
 use rialto_client::subscriber::{OtherVenue, PathLimit};
@@ -16,6 +16,7 @@ pub(super) struct Notices {
     other: bool,
     overflow: bool,
     path_limit: bool,
+    tcp_error: Option<String>,
 }
 
 /// Lasting shorter than this it is not worth a line: a gap that is repaired.
@@ -60,6 +61,12 @@ impl Notices {
             lines.push(overflow(overflowed));
         }
         lines
+    }
+
+    /// The line about a feed over TCP that has lost its connection, once until it has one again.
+    pub(super) fn of_tcp(&mut self, error: Option<String>) -> Option<String> {
+        let was_connected = std::mem::replace(&mut self.tcp_error, error).is_none();
+        self.tcp_error.as_deref().filter(|_| was_connected).map(no_connection)
     }
 
     /// The line about a path that drops long packets, once each time that it begins to.

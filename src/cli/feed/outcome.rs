@@ -39,6 +39,8 @@ pub(super) struct Outcome {
     /// Packets that this host threw away because its receive buffer was full.
     pub(super) overflowed: u64,
     pub(super) path_limit: Option<PathLimit>,
+    /// Why a feed over TCP has no connection.
+    pub(super) tcp_error: Option<String>,
     /// Messages of the snapshot that it began with, and the feed's first one behind it.
     pub(super) snapshot: Option<(u64, u64)>,
 }
@@ -103,6 +105,7 @@ impl Outcome {
         Some(match self.session {
             _ if self.other_feed.is_some() => return None,
             _ if c.messages > 0 || self.snapshot.is_some() => return None,
+            _ if let Some(error) = &self.tcp_error => no_connection(error),
             None if c.foreign > 0 => {
                 "only packets of other sessions arrived: without --session, the first session \
                  received is followed"
@@ -194,6 +197,12 @@ pub(super) fn two_venues(other: &OtherVenue) -> String {
         other.from,
         other.session.text(),
         grouped(other.packets)
+    )
+}
+
+pub(super) fn no_connection(error: &str) -> String {
+    format!(
+        "no connection to the feed's server: {error}. It answers only hosts that are on the feed's list"
     )
 }
 

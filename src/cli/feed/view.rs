@@ -12,6 +12,7 @@ use rialto_base::types::{SessionName, Symbol};
 use rialto_base::wire::itch::{FeedMessage, ItchError};
 use rialto_client::subscriber::{BookMirror, FeedCounters, FeedListener, OtherVenue};
 use rialto_control::config::FeedLevel;
+use rialto_load::recording::write_message;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io::{self, BufWriter, IsTerminal, Write};
@@ -65,7 +66,7 @@ impl FeedListener for View {
             self.unknown += u64::from(levels::is_unknown(level, payload));
         }
         if let Some(record) = &mut self.record
-            && let Err(error) = write_block(record, payload)
+            && let Err(error) = write_message(record, payload)
         {
             self.failure = Some(error);
         }
@@ -150,13 +151,6 @@ impl FeedListener for View {
             self.keep(|out| writeln!(out, "end of session, next {next}"));
         }
     }
-}
-
-/// BINARYFILE: length, message.
-fn write_block(out: &mut impl Write, payload: &[u8]) -> io::Result<()> {
-    // A message of a packet is shorter than 1,400 bytes.
-    out.write_all(&(payload.len() as u16).to_be_bytes())?;
-    out.write_all(payload)
 }
 
 impl View {

@@ -1,22 +1,24 @@
 //! `rialto load`: sends orders to a running venue, and says whether it lost nothing and held the rate.
 
+mod recorded;
 mod target;
 
 use super::interrupt::Interrupt;
 use super::output::write_figures;
 use anyhow::ensure;
 use clap::{Args, ValueEnum};
+use recorded::Recorded;
 use rialto_base::clock::SystemClock;
 use rialto_base::types::text::{counted, grouped};
 use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_control::practice;
-use rialto_load::flow::{CommandReader, FlowCommand, Synthetic, SyntheticOptions};
+use rialto_load::flow::{FlowCommand, Synthetic, SyntheticOptions};
 use rialto_load::{DAY_PEAK, Driver, Figures, Pace, chart, day_shape};
 use rialto_net::xdp::PathWish;
 use rialto_node::say;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use target::Target;
 
@@ -50,7 +52,8 @@ pub struct Arguments {
     /// Seed of the synthetic orders
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Recorded orders in the command CSV format, gzip or plain, at their recorded times and prices, in the first symbol
+    /// Recorded orders at their own times and prices: the command CSV, an ITCH 5.0 file or a pcap, plain or gzipped. They go
+    /// into the symbols of the same names, or else into the first ones
     #[arg(long, value_name = "FILE", conflicts_with_all = ["rate", "seconds", "shape", "seed"])]
     data: Option<PathBuf>,
     /// Play the recorded orders so many times as fast
@@ -115,7 +118,7 @@ enum Shape {
     Day,
 }
 
-fn parse_speed(text: &str) -> Result<f64, String> {
+pub(super) fn parse_speed(text: &str) -> Result<f64, String> {
     let speed = text.parse().ok().filter(|speed| (0.01..=1e6).contains(speed));
     speed.ok_or_else(|| "must be a number from 0.01 to 1000000, such as 60".into())
 }
@@ -130,70 +133,39 @@ struct Plan {
 }
 
 impl Plan {
-    /// Reads all of a file, so that a fault in it is told before anything is sent.
-    fn of(a: &Arguments) -> anyhow::Result<Plan> {
-        let Some(path) = &a.data else {
-            let (factor, shape) =
-                if a.shape == Shape::Day { (DAY_PEAK, ", shaped as a day") } else { (1, "") };
-            let text = format!(
+    fn synthetic(a: &Arguments) -> Plan {
+        let (factor, shape) =
+            if a.shape == Shape::Day { (DAY_PEAK, ", shaped as a day") } else { (1, "") };
+        Plan {
+            messages: a.rate * a.seconds,
+            length_ns: a.seconds * SECOND,
+            peak: 2 * factor * a.rate,
+            text: format!(
                 "{} messages a second for {} s{shape}",
                 grouped(a.rate),
                 grouped(a.seconds)
-            );
-            return Ok(Plan {
-                messages: a.rate * a.seconds,
-                length_ns: a.seconds * SECOND,
-                peak: 2 * factor * a.rate,
-                text,
-            });
-        };
-        ensure!(
-            path.is_file(),
-            "--data {}: there is no such file. A pipe will not do, as it is read twice",
-            path.display()
-        );
-        let (mut messages, mut length_ns, mut peak, mut second) = (0, 0, 0, (0, 0));
-        for row in recorded(path, a.speed)? {
-            (messages, length_ns) = (messages + 1, row?.at_ns);
-            second =
-                (length_ns / SECOND, if second.0 == length_ns / SECOND { second.1 + 1 } else { 1 });
-            peak = peak.max(2 * second.1);
+            ),
         }
-        ensure!(messages > 0, "{} has no orders", path.display());
-        let text = format!(
-            "{} of {} in {} s",
-            counted(messages, "message"),
-            path.display(),
-            grouped(length_ns / SECOND)
-        );
-        Ok(Plan { messages, length_ns, peak, text })
     }
 }
 
-/// The rows of a file, with times from 0 on.
-fn recorded(
-    path: &Path,
-    speed: Option<f64>,
-) -> anyhow::Result<impl Iterator<Item = anyhow::Result<FlowCommand>> + use<>> {
-    let mut first = None;
-    Ok(CommandReader::open(path)?.map(move |row| {
-        let row = row?;
-        let at_ns = row.at_ns.saturating_sub(*first.get_or_insert(row.at_ns));
-        Ok(FlowCommand { at_ns: (at_ns as f64 / speed.unwrap_or(1.0)) as u64, ..row })
-    }))
-}
-
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    let plan = Plan::of(&a)?;
+    // Which of a file's symbols are played depends on the venue, and the sessions depend on their rate.
+    let listed =
+        a.data.as_ref().map(|_| Target::of(&a, 0)).transpose()?.map(|target| target.symbols);
+    let recorded =
+        a.data.as_deref().zip(listed).map(|(path, listed)| Recorded::open(path, a.speed, &listed));
+    let recorded = recorded.transpose()?;
+    let plan = recorded.as_ref().map_or_else(|| Ok(Plan::synthetic(&a)), Recorded::plan)?;
     let target = Target::of(&a, plan.peak)?;
     ensure!(
         a.yes || target.is_practice,
         "this trades with the real cash and shares of {}, and cannot be undone. Add --yes to do it",
         target.users()
     );
-    let flow: Box<dyn Iterator<Item = FlowCommand>> = match &a.data {
+    let flow: Box<dyn Iterator<Item = FlowCommand>> = match &recorded {
         // A row that has become unreadable ends the flow, and the rest counts as not sent.
-        Some(path) => Box::new(recorded(path, a.speed)?.map_while(Result::ok)),
+        Some(recorded) => Box::new(recorded.rows()?.map_while(Result::ok)),
         None => {
             let (seed, rate, seconds, symbols) = (a.seed, a.rate, a.seconds, target.flows.clone());
             let (is_day, length_ns) = (a.shape == Shape::Day, plan.length_ns);
@@ -214,11 +186,12 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let (interrupt, patience_ns) = (Interrupt::watch()?, a.timeout * SECOND);
     let (mut driver, path) = target.connect(&a, SystemClock::new())?;
     driver.log_in(patience_ns, || interrupt.check())?;
-    let symbols = if a.data.is_some() {
-        target.symbols[0].text()
-    } else {
-        counted(target.symbols.len() as u64, "symbol")
-    };
+    let symbols =
+        match recorded.as_ref().map(|recorded| Vec::from_iter(recorded.symbols())).as_deref() {
+            Some(&[one]) => target.symbols[usize::from(one)].text(),
+            Some(several) => counted(several.len() as u64, "symbol"),
+            None => counted(target.symbols.len() as u64, "symbol"),
+        };
     say!("{}, in {symbols}, as {}, over {path}", plan.text, target.users());
 
     let (start, mut shown) = (driver.now(), (0, 0));

@@ -30,6 +30,8 @@ pub struct SnapshotsConfig {
     pub listen: SocketAddrV4,
     /// The file names that address, so the server must have it.
     pub is_named: bool,
+    /// Address at which the order feed itself is served over TCP, to the same subscribers. `None` = nowhere.
+    pub feed_listen: Option<SocketAddrV4>,
     /// Networks that may join; empty = those of the exchange's feed.
     pub allow: Vec<Ipv4Net>,
     /// Joiners at once; 0 = there is no server.
@@ -114,14 +116,24 @@ fn read(
     let joiners_max = s.number_or("joiners_max", 64, 0..=10_000, "joiners");
     let joiners_per_address = s.number_or("joiners_per_address", 32, 1..=10_000, "joiners");
     let seconds_max = s.number_or("seconds_max", 30, 1..=3_600, "seconds");
-    if let Some(named) = named.filter(|_| is_named && joiners_max > 0) {
-        for key in LISTENERS {
-            if let Some(other) = used.of(key).filter(|other| overlap(*other, named)) {
-                let allowed = format!("needs another port than {key}, {other}");
-                s.fault("listen", Some(named.to_string()), allowed);
-                break;
-            }
+    let feed_listen = s.has("feed_listen").then(|| s.host_address("feed_listen", None)).flatten();
+    for (own, named) in
+        [("listen", named.filter(|_| is_named && joiners_max > 0)), ("feed_listen", feed_listen)]
+    {
+        let Some(named) = named else { continue };
+        let snapshots = (own != "listen").then_some(("serve.snapshots.listen", listen));
+        let mut others =
+            LISTENERS.into_iter().filter_map(|key| Some((key, used.of(key)?))).chain(snapshots);
+        if let Some((key, other)) = others.find(|(_, other)| overlap(*other, named)) {
+            s.fault(
+                own,
+                Some(named.to_string()),
+                format!("needs another port than {key}, {other}"),
+            );
         }
+    }
+    if let Some(named) = feed_listen.filter(|_| joiners_max == 0) {
+        s.fault("feed_listen", Some(named.to_string()), "needs joiners_max above 0");
     }
     let mut users = Vec::new();
     for (index, table) in s.tables("user").into_iter().enumerate() {
@@ -137,6 +149,7 @@ fn read(
     s.finish(faults);
     SnapshotsConfig {
         listen,
+        feed_listen,
         is_named,
         allow,
         joiners_max,

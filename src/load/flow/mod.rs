@@ -1,4 +1,4 @@
-//! Order flow from outside the venue: recorded (command CSV) or synthetic, for demo, load and test.
+//! Order flow from outside the venue: recorded (command CSV or ITCH) or synthetic, for demo, load and backtests.
 //!
 //! Produces [`FlowCommand`]s in order of time; consumes a file or a seed. Must not know sessions,
 //! OUCH or the exchange: whoever drives the flow translates it.
@@ -8,12 +8,15 @@ pub mod csv;
 pub mod synthetic;
 
 mod book;
+mod file;
+mod itch;
 mod random;
 mod schedule;
 mod shape;
 
 pub use bbo::{Bbo, BboReader};
 pub use csv::{CommandReader, CommandWriter};
+pub use file::FlowFile;
 pub use rialto_control::csv_table::FlowFileError;
 pub use synthetic::{SymbolFlow, Synthetic, SyntheticOptions, SyntheticOptionsError, Totals};
 
@@ -57,7 +60,7 @@ pub struct FlowCommand {
     /// When: ns after midnight in a file, ns after the flow's start when synthetic. Never less
     /// than the command before.
     pub at_ns: u64,
-    /// Index of the symbol, from 0; always 0 in a file, which holds one symbol.
+    /// Index of the symbol, from 0. Always 0 in a command CSV, which holds one symbol.
     pub symbol: u16,
     /// What.
     pub op: FlowOp,

@@ -30,9 +30,12 @@ fn only_named_sources_are_heard_also_after_joining_again() {
                 sender.send(addresses.group_a, |_| 1);
                 sender.flush();
             }
+            let Way::Lines(Lines { ports: [line_a, ..], .. }) = &mut feed.way else {
+                panic!("it has joined")
+            };
             let (mut senders, began) = (Vec::new(), monotonic_ns());
             while senders.len() < heard.len() && monotonic_ns() - began < 10_000 * MS {
-                feed.line_a.receive(|_, from| senders.push(*from.ip()));
+                line_a.receive(|_, from| senders.push(*from.ip()));
             }
             senders.sort_unstable_by(|a, b| b.cmp(a));
             assert_eq!(senders, heard, "round {round}");

@@ -1,4 +1,4 @@
-//! One joiner: login, the snapshot, the end.
+//! One joiner: login, the snapshot or the feed, the end.
 //!
 //! A joiner's memory is its place in a snapshot that others share. It has a time for all of it, so that a slow reader
 //! does not keep an old snapshot in memory. Everybody is given a part in turn, so that 20 at once end at the same time.
@@ -10,6 +10,7 @@ use crate::common::gate::Place;
 use crate::config::SnapshotsConfig;
 use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, Packet, SESSION_NOT_AVAILABLE};
 use std::io::{self, ErrorKind};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -21,25 +22,35 @@ const LOGIN: Duration = Duration::from_secs(30);
 const LOGIN_LENGTH: u8 = 47;
 const LOGIN_LENGTH_4_1: u8 = 52;
 /// The server sends something at least so often.
-const HEARTBEAT: Duration = Duration::from_secs(1);
+pub(super) const HEARTBEAT: Duration = Duration::from_secs(1);
 /// A client that is silent for so long is gone.
-const SILENCE: Duration = Duration::from_secs(15);
+pub(super) const SILENCE: Duration = Duration::from_secs(15);
 /// Heartbeats behind the snapshot, until its client has logged out. Some clients drop what they have not handled yet when
 /// the end of session comes.
 const FAREWELL: u32 = 5;
 /// Longest packet of a client: none that this service reads has more than 54 bytes.
 const PACKET_BYTES_MAX: usize = 1_024;
 /// Bytes that a joiner is given before it is the next one's turn.
-const PART_BYTES: usize = 64 << 10;
+pub(super) const PART_BYTES: usize = 64 << 10;
 
 /// Told to a client whose login request nobody can read.
 const BAD_LOGIN: &str = "this login request cannot be read: its length field must be 47 (52 in SoupBinTCP 4.1), and \
                          its 20 bytes after the session a number in digits, with blanks on the left";
 
+/// What a port gives.
+#[derive(Clone)]
+pub enum Offer {
+    /// The books of any feed.
+    Snapshot,
+    /// The order feed of the exchange with this data directory.
+    Feed(Arc<Path>),
+}
+
 /// Serves a connection to its end.
 pub async fn serve(
     stream: TcpStream,
     mut place: Place,
+    offer: Offer,
     desks: Arc<Desks>,
     config: Arc<SnapshotsConfig>,
 ) {
@@ -54,7 +65,13 @@ pub async fn serve(
     let found = match login {
         Ok(Ok(login)) => {
             desks.find(&login, place.address, &config).and_then(|desk| match place.join() {
-                None => Ok(desk),
+                _ if matches!(offer, Offer::Feed(_)) && !Arc::ptr_eq(&desk, &desks.orders) => {
+                    Err((
+                        SESSION_NOT_AVAILABLE,
+                        "only the feed of all orders is served over TCP".into(),
+                    ))
+                }
+                None => Ok((desk, login.sequence)),
                 Some(full) => Err((SESSION_NOT_AVAILABLE, full)),
             })
         }
@@ -62,8 +79,8 @@ pub async fn serve(
         // Silent, or no client of this protocol: nobody would understand a word.
         _ => return,
     };
-    let desk = match found {
-        Ok(desk) => desk,
+    let (desk, from) = match found {
+        Ok(found) => found,
         Err((reason, text)) => {
             // The text first: clients read no further than the reason.
             if send(&stream, &packet(&Packet::Debug(text.as_bytes()))).await.is_ok()
@@ -79,7 +96,11 @@ pub async fn serve(
         }
     };
     let sending = async {
-        if give(&stream, &desk).await.is_ok() {
+        let sent = match &offer {
+            Offer::Snapshot => give(&stream, &desk).await,
+            Offer::Feed(data) => super::stream::send_feed(&stream, &desk, data, from).await,
+        };
+        if sent.is_ok() {
             sleep(HEARTBEAT).await;
         }
     };
@@ -90,7 +111,9 @@ pub async fn serve(
             () = client.until_it_leaves() => {}
         }
     };
-    if timeout(limit, served).await.is_err() {
+    if matches!(offer, Offer::Feed(_)) {
+        served.await;
+    } else if timeout(limit, served).await.is_err() {
         tracing::info!("snapshots: a joiner did not read its snapshot within {limit:?}");
     }
 }
@@ -120,13 +143,13 @@ async fn give(stream: &TcpStream, desk: &Desk) -> io::Result<()> {
     send(stream, &packet(&Packet::EndOfSession)).await
 }
 
-fn packet(packet: &Packet<'_>) -> Vec<u8> {
+pub(super) fn packet(packet: &Packet<'_>) -> Vec<u8> {
     let mut bytes = vec![0; packet.size()];
     packet.encode(&mut bytes);
     bytes
 }
 
-async fn send(stream: &TcpStream, mut bytes: &[u8]) -> io::Result<()> {
+pub(super) async fn send(stream: &TcpStream, mut bytes: &[u8]) -> io::Result<()> {
     while !bytes.is_empty() {
         stream.writable().await?;
         match stream.try_write(bytes) {

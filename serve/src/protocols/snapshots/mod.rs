@@ -4,14 +4,17 @@
 //! somebody has logged in (`joiner`) and waits (`desk`), it makes an `image` of them, which all share who came in the
 //! same moment. Connections have another thread. So neither a million orders nor a slow reader delays other services.
 //! The feeds of best prices and price levels have desks of their own (`desks`); the thread that sends them makes their
-//! images. Must not know `records` or HTTP.
+//! images. On a second port the same subscribers can have the order feed itself (`stream`), from a `cursor` in the event log.
+//! Must not know `records` or HTTP.
 
 mod books;
+mod cursor;
 mod desk;
 mod desks;
 mod image;
 mod joiner;
 mod maker;
+mod stream;
 #[cfg(test)]
 mod tests;
 
@@ -22,9 +25,10 @@ pub use image::{Image, Packets};
 use crate::common::gate::Gate;
 use crate::config::SnapshotsConfig;
 use desks::Desks;
+use joiner::Offer;
 use rialto_path::retransmitter::Subscribers;
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::{SocketAddr, SocketAddrV4, TcpListener};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -35,15 +39,20 @@ use tokio::sync::watch;
 /// A bound listener that does not answer yet.
 pub struct Listener {
     socket: TcpListener,
+    /// For the feed over TCP.
+    feed: Option<TcpListener>,
     config: SnapshotsConfig,
 }
 
 impl Listener {
     /// Binds the address of the configuration.
     pub fn bind(config: &SnapshotsConfig) -> io::Result<Listener> {
-        let socket = TcpListener::bind(config.listen)?;
-        socket.set_nonblocking(true)?;
-        Ok(Listener { socket, config: config.clone() })
+        Ok(Listener { socket: listen(config.listen)?, feed: None, config: config.clone() })
+    }
+
+    /// Also binds the address of the feed over TCP, if the configuration has one.
+    pub fn with_feed(self) -> io::Result<Listener> {
+        Ok(Listener { feed: self.config.feed_listen.map(listen).transpose()?, ..self })
     }
 
     /// Where it listens; with the port that the kernel chose for port 0.
@@ -63,17 +72,34 @@ impl Listener {
     ) -> io::Result<[JoinHandle<()>; 2]> {
         let desks = Desks::new(Arc::default(), levels, subscribers.unless(&self.config.allow));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let maker = maker::start(desks.orders.clone(), (data, own), stop_maker)?;
+        let maker = maker::start(desks.orders.clone(), (data.clone(), own), stop_maker)?;
+        let (Listener { socket, feed, config }, desks) = (self, Arc::new(desks));
         let connections = move || {
-            runtime.block_on(accept(self, Arc::new(desks), stop));
+            let accept =
+                |socket, offer| accept(socket, offer, desks.clone(), config.clone(), stop.clone());
+            feed.into_iter().for_each(|feed| {
+                _ = runtime.spawn(accept(feed, Offer::Feed(data.as_path().into())))
+            });
+            runtime.block_on(accept(socket, Offer::Snapshot));
             runtime.shutdown_timeout(Duration::ZERO);
         };
         Ok([maker, std::thread::Builder::new().name("snapshots".into()).spawn(connections)?])
     }
 }
 
-async fn accept(listener: Listener, desks: Arc<Desks>, mut stop: watch::Receiver<bool>) {
-    let Listener { socket, config } = listener;
+fn listen(address: SocketAddrV4) -> io::Result<TcpListener> {
+    let socket = TcpListener::bind(address)?;
+    socket.set_nonblocking(true)?;
+    Ok(socket)
+}
+
+async fn accept(
+    socket: TcpListener,
+    offer: Offer,
+    desks: Arc<Desks>,
+    config: SnapshotsConfig,
+    mut stop: watch::Receiver<bool>,
+) {
     let socket = match tokio::net::TcpListener::from_std(socket) {
         Ok(socket) => socket,
         Err(error) => return tracing::error!("snapshots: {error}"),
@@ -88,7 +114,13 @@ async fn accept(listener: Listener, desks: Arc<Desks>, mut stop: watch::Receiver
         match accepted {
             Ok((stream, peer)) if desks.admit(peer.ip()) => {
                 let place = gate.enter(peer.ip());
-                tokio::spawn(joiner::serve(stream, place, desks.clone(), config.clone()));
+                tokio::spawn(joiner::serve(
+                    stream,
+                    place,
+                    offer.clone(),
+                    desks.clone(),
+                    config.clone(),
+                ));
                 // A login that is there already is read before newer connections can take its place.
                 tokio::task::yield_now().await;
             }

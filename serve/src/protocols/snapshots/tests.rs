@@ -169,7 +169,7 @@ fn log_in(config: SnapshotsConfig, session: Option<&str>, login: &[u8]) -> (Stri
             let stream = tokio::net::TcpStream::from_std(stream).unwrap();
             let place = gate.enter(peer.ip());
             let desks = Arc::new(Desks::new(desk, Vec::new(), Subscribers::anybody()));
-            joiner::serve(stream, place, desks, Arc::new(config)).await;
+            joiner::serve(stream, place, joiner::Offer::Snapshot, desks, Arc::new(config)).await;
         });
     });
     let mut stream = TcpStream::connect(address).unwrap();

@@ -1,17 +1,19 @@
-//! `rialto days export`: what one firm did and what was done to it, over a range of time.
+//! `rialto days export`: what one firm did and what was done to it over a range of time, or a day's `feed`.
 //!
-//! Consumes the stored days; produces CSV on standard output, row by row. This file chooses the days, `moment` reads
+//! Consumes the stored days; writes to standard output as it reads. This file chooses the days, `moment` reads
 //! the range, and `rows` decides what belongs to the firm.
 
+mod feed;
 mod moment;
 mod rows;
 
 use anyhow::{Context, bail, ensure};
-use clap::Args;
+use clap::{Args, ValueEnum};
 use moment::{Moment, Range};
 use rialto_backup::days::found::{self, FoundDay};
 use rialto_base::types::Nanos;
 use rialto_base::types::text::{counted, date_days, date_text};
+use rialto_control::config::Config;
 use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::Link;
 use rialto_replay::applier::read_genesis;
@@ -23,9 +25,15 @@ use std::process::ExitCode;
 
 #[derive(Args, Debug)]
 pub struct Arguments {
-    /// The firm, such as ALFA
+    /// One day, such as 2026-01-30
+    #[arg(conflicts_with_all = ["from", "to"], required_if_eq_any = [("format", "itch"), ("format", "pcap")])]
+    day: Option<String>,
+    /// What to write
+    #[arg(long, value_enum, default_value = "csv")]
+    format: Format,
+    /// The firm whose CSV it is, such as ALFA
     #[arg(long, value_name = "F")]
-    firm: String,
+    firm: Option<String>,
     /// First date or time: 2026-01-30, "2026-01-30 09:30", 2026-01-30T14:30:00Z or 09:30 [default: the oldest day]
     #[arg(long, value_name = "T", value_parser = Moment::parse)]
     from: Option<Moment>,
@@ -34,8 +42,36 @@ pub struct Arguments {
     to: Option<Moment>,
 }
 
-pub fn run(a: &Arguments, data: &Path) -> anyhow::Result<ExitCode> {
-    match export(a, data) {
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+enum Format {
+    /// One firm's orders, executions, busts and acts
+    Csv,
+    /// The day's order feed as an ITCH 5.0 file
+    Itch,
+    /// The same as MoldUDP64 packets of line A
+    Pcap,
+}
+
+/// `config`: for the addresses in a pcap.
+pub fn run(a: &Arguments, data: &Path, config: Option<&Config>) -> anyhow::Result<ExitCode> {
+    let day =
+        a.day.as_ref().map(|name| super::named(data, std::slice::from_ref(name))).transpose()?;
+    let exported = match (a.format, &a.firm, day.iter().flatten().next()) {
+        (Format::Csv, Some(firm), None) => export(firm, (a.from, a.to), data),
+        (Format::Csv, Some(firm), Some(day)) => {
+            let date = Moment::parse(&date_text(date_of(&day.name))).ok();
+            export(firm, (date, date), data)
+        }
+        (Format::Csv, None, _) => {
+            bail!("name a firm with --firm, or ask for the feed with --format itch or pcap")
+        }
+        (Format::Itch, None, Some(day)) => feed::as_itch(day),
+        (Format::Pcap, None, Some(day)) => feed::as_pcap(day, config),
+        (Format::Itch | Format::Pcap, ..) => {
+            bail!("the feed has all firms' orders, without names: leave --firm out")
+        }
+    };
+    match exported {
         // `rialto days export | head` closes the pipe.
         Err(error) if is_broken_pipe(&error) => Ok(ExitCode::SUCCESS),
         other => other,
@@ -43,17 +79,24 @@ pub fn run(a: &Arguments, data: &Path) -> anyhow::Result<ExitCode> {
 }
 
 fn is_broken_pipe(error: &anyhow::Error) -> bool {
-    let kind = error.downcast_ref().map(csv::Error::kind);
-    matches!(kind, Some(csv::ErrorKind::Io(cause)) if cause.kind() == ErrorKind::BrokenPipe)
+    let cause = match error.downcast_ref().map(csv::Error::kind) {
+        Some(csv::ErrorKind::Io(cause)) => Some(cause),
+        _ => error.downcast_ref::<std::io::Error>(),
+    };
+    cause.is_some_and(|cause| cause.kind() == ErrorKind::BrokenPipe)
 }
 
-fn export(a: &Arguments, data: &Path) -> anyhow::Result<ExitCode> {
-    let firm = FirmName::new(&a.firm.to_uppercase()).filter(|firm| !firm.is_blank());
+fn export(
+    name: &str,
+    (from, to): (Option<Moment>, Option<Moment>),
+    data: &Path,
+) -> anyhow::Result<ExitCode> {
+    let firm = FirmName::new(&name.to_uppercase()).filter(|firm| !firm.is_blank());
     let firm =
-        firm.with_context(|| format!("{:?} is no firm: a name has 1 to 4 characters", a.firm))?;
+        firm.with_context(|| format!("{name:?} is no firm: a name has 1 to 4 characters"))?;
     let days = found::all(data)?;
     let (oldest, newest) = days.first().zip(days.last()).context("there are no days yet")?;
-    let range = Range::new(a.from, a.to, (date_of(&oldest.name), date_of(&newest.name)))?;
+    let range = Range::new(from, to, (date_of(&oldest.name), date_of(&newest.name)))?;
     let mut rows = Rows::new(firm, std::io::stdout().lock());
     let (mut read, mut missing) = (0, Vec::new());
     for (at, day) in days.iter().enumerate() {
