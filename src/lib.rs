@@ -48,6 +48,8 @@
 //! A program that follows the user documentation of a release keeps working with the next one, or `CHANGELOG.md` has the step that it
 //! needs. That documentation is `README.md`, `docs/`, the clients' pages and the examples. Everything else may change in any release.
 
+#[cfg(feature = "cli")]
+pub use rialto_backtest as backtest;
 pub use rialto_client as client;
 #[doc(inline)]
 pub use rialto_client::{agent, broker, clock, net, random, subscriber, types, wire};

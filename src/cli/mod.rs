@@ -3,6 +3,7 @@
 
 mod admin;
 mod audit;
+mod backtest;
 mod backup;
 mod bandwidth;
 mod capture;
@@ -27,6 +28,7 @@ mod order;
 mod output;
 mod play;
 mod record;
+mod rehearse;
 mod replay;
 mod restore;
 mod run;
@@ -64,6 +66,8 @@ enum Command {
     Feed(feed::Arguments),
     Play(play::Arguments),
     Load(load::Arguments),
+    Backtest(backtest::Arguments),
+    Rehearse(rehearse::Arguments),
     Serve(serve::Arguments),
     Replay(replay::Arguments),
     Log(log::Arguments),
@@ -109,6 +113,8 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Feed(a) => feed::run(a),
         Command::Play(a) => play::run(a),
         Command::Load(a) => load::run(a),
+        Command::Backtest(a) => backtest::run(a),
+        Command::Rehearse(a) => rehearse::run(a),
         Command::Serve(a) => serve::run(a),
         Command::Replay(a) => replay::run(a),
         Command::Log(a) => log::run(a),

@@ -155,6 +155,7 @@ const COLD: &[&str] = &[
     "src/node/supervisor",
     "src/node/voice.rs",
     "src/node/timekeeper.rs",
+    "src/backtest/progress.rs",
     "src/load/fill.rs",
     "src/load/launch",
     "src/replay/guard",
