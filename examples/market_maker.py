@@ -1,6 +1,7 @@
 """A market maker in Python. It quotes both sides of each symbol around the last trade, and leans against its position.
 
     python3 examples/market_maker.py [--sheet FILE] [SYMBOL ...]
+    python3 examples/market_maker.py --backtest FILE [--latency SECONDS] [--config FILE] [--executions FILE] [SYMBOL ...]
 
 Without arguments it trades ALPH and BETA as BRVO01 on the venue of rialto.toml. It sends only when all its messages have
 their answers, so the library's list of open orders is all that it must know. It has no quotes while its books or its
@@ -9,8 +10,8 @@ position may be wrong, and sends none in a halt. If it ends or hangs, the exchan
 
 import argparse
 import contextlib
+import csv
 import sys
-import time
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import Literal
@@ -19,7 +20,7 @@ import rialto
 
 TICK, FIRST_MID = Decimal("0.01"), Decimal("10.00")
 HALF_SPREAD_TICKS, SIZE, POSITION_MAX = 2, 100, 1_000
-PAUSE_SECONDS = 1
+PAUSE_NS = 1_000_000_000
 """After a refusal, so that the same message does not flood the exchange."""
 
 
@@ -31,7 +32,7 @@ class Market:
     mid: Decimal = FIRST_MID
     is_halted: bool = False
     has_changed: bool = True
-    paused_until: float = 0
+    paused_until: int = 0
     stated: str = ""
 
 
@@ -49,7 +50,7 @@ class Engine:
                 event = self.client.poll()
             if self.client.is_settled():
                 for market in self.markets.values():
-                    if market.has_changed and time.monotonic() >= market.paused_until:
+                    if market.has_changed and self.client.time_ns() >= market.paused_until:
                         # Such as beyond the allowance. The next round tries again.
                         with contextlib.suppress(rialto.WindowFull, rialto.NotReady):
                             self.quote(market)
@@ -71,7 +72,7 @@ class Engine:
                 for market in [self.markets[event.symbol]] if event.symbol in self.markets else self.markets.values():
                     market.has_changed = True
                     if event.reason or event.kind == "cancel_refused":
-                        market.paused_until = time.monotonic() + PAUSE_SECONDS
+                        market.paused_until = self.client.time_ns() + PAUSE_NS
             case rialto.Event(kind="displaced"):
                 sys.exit(str(event))
             case rialto.Event(kind="reports_missing"):
@@ -115,11 +116,34 @@ class Engine:
             self.client.replace(own[0].urn, SIZE, price)
 
 
+def backtest(given: argparse.Namespace) -> None:
+    """Runs the same engine against recorded orders, on a virtual clock: see docs/backtest.md."""
+    try:
+        test = rialto.Backtest(given.backtest, latency=given.latency, config=given.config, symbols=given.symbols)
+        outcome = test.run(lambda client: Engine(client, given.symbols).run())
+    except ValueError as error:
+        sys.exit(str(error))
+    print(outcome)
+    if given.executions:
+        with open(given.executions, "w", newline="") as file:
+            columns = outcome.executions
+            csv.writer(file).writerows([columns, *zip(*columns.values(), strict=True)])
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--sheet", help="the member's sheet that your venue gave you")
+    venue = parser.add_mutually_exclusive_group()
+    venue.add_argument("--sheet", help="the member's sheet that your venue gave you")
+    venue.add_argument("--backtest", metavar="FILE", help="a stored day, an ITCH file or a command CSV")
+    parser.add_argument("--latency", type=float, default=50e-6, help="of a backtest, in seconds each way [0.00005]")
+    parser.add_argument("--config", metavar="FILE", help="a venue's rialto.toml, for the backtest's rules and fees")
+    parser.add_argument("--executions", metavar="FILE", help="writes the backtest's executions as CSV")
     parser.add_argument("symbols", nargs="*", default=["ALPH", "BETA"])
     given = parser.parse_args()
+    if given.backtest:
+        return backtest(given)
+    if given.config or given.executions or given.latency != parser.get_default("latency"):
+        parser.error("--latency, --config and --executions need --backtest")
     if given.sheet:
         client = rialto.Client(sheet=given.sheet)
     else:

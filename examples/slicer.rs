@@ -3,6 +3,7 @@
 //!
 //!     cargo run --release --example slicer -- --symbol ALPH --buy 1000 --over 30s
 //!     cargo run --release --example slicer -- --symbol ALPH --sell 1000 --share 10 --over 5m
+//!     cargo run --release --example slicer -- --backtest examples/sample_commands.csv --buy 1000 --over 30s
 //!
 //! Each piece is immediate or cancel, so nothing of the parent order is ever left in the book, and
 //! only one piece is under way at a time: what is not done is known before more is sent.
@@ -11,6 +12,7 @@ mod common;
 
 use common::*;
 use rialto_client::broker::{BrokerConfig, Decimal, Position, StartAt};
+use rialto_client::net::Port;
 use rialto_client::types::*;
 use rialto_client::{Client, ClientEvent, Error, Event, FeedEvent, Lifetime, Order, Report};
 use std::time::Duration;
@@ -24,7 +26,9 @@ slicer --symbol ALPH --buy 1000 --over 30s
   --piece SHARES     maximum of one piece                                      [1000]
   --every TIME       time between two pieces                                   [500ms]
   --user U --key K --gateway IP:PORT            [ALFA01 01*32 127.0.0.1:9001]
-  --feed-a --feed-b --repair IP:PORT --interface IP   [those of rialto.toml]";
+  --feed-a --feed-b --repair IP:PORT --interface IP   [those of rialto.toml]
+  --backtest FILE                trade against a stored day, an ITCH file or a command CSV instead, with:
+  --latency TIME --config FILE --executions FILE   [50us]";
 
 struct Parent {
     side: Side,
@@ -85,9 +89,16 @@ fn main() -> Result<(), Error> {
         piece_max: options.get("piece", "1000", number).clamp(1, 999_999),
         every_ns: options.get("every", "500ms", duration),
     };
-    let mut client = open(&mut options, config)?;
-    options.done();
+    match options.find("backtest", path) {
+        Some(file) => {
+            backtest(options, file, config, vec![parent.symbol], |client| trade(client, parent))
+        }
+        None => trade(open(options, config)?, parent),
+    }
+}
 
+/// The engine's loop, live and in a backtest.
+fn trade(mut client: Client<impl Port>, parent: Parent) -> Result<(), Error> {
     let mut waits_since = Some(client.now());
     let mut run: Option<Run> = None;
     // `None` until the feed is current or stale. Without a feed, equal pieces are still possible.
@@ -146,7 +157,7 @@ fn main() -> Result<(), Error> {
 }
 
 impl Run {
-    fn begin(client: &Client, parent: &Parent) -> Run {
+    fn begin(client: &Client<impl Port>, parent: &Parent) -> Run {
         let now = client.now();
         let best = |side| {
             Some(u64::from(
@@ -165,7 +176,7 @@ impl Run {
     /// Sends the piece that is due when so many shares are `done`. False when the order is over.
     fn send_piece(
         &mut self,
-        client: &mut Client,
+        client: &mut Client<impl Port>,
         parent: &Parent,
         done: u64,
     ) -> Result<bool, Error> {

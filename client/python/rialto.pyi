@@ -4,10 +4,11 @@ A wrong argument raises ValueError or TypeError, and nothing is sent. A wait tha
 was sent can then still take effect.
 """
 
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from datetime import date
 from decimal import Decimal
 from os import PathLike
+from pathlib import Path
 from typing import Any, Literal, TypeAlias, TypedDict, final
 
 from typing_extensions import Self, Unpack  # noqa: UP035 (Python 3.10)
@@ -22,6 +23,7 @@ _Capacity: TypeAlias = Literal["agency", "principal", "riskless"]
 
 __version__: str
 
+class BacktestEnded(BaseException): ...
 class Error(Exception): ...
 class LoginRefused(Error): ...
 class NotApplied(Error): ...
@@ -67,6 +69,7 @@ class Client:
         feed_b: str | None = None,
         repair: str | Sequence[str] | None = None,
         sources: str | Sequence[str] | None = None,
+        feed_tcp: str | Sequence[str] | None = None,
         snapshots: str | None = None,
         interface: str | None = None,
         interface_a: str | None = None,
@@ -80,6 +83,7 @@ class Client:
     def __iter__(self) -> Self: ...
     def __next__(self) -> Report | Message | Event: ...
     def __aiter__(self) -> AsyncIterator[Report | Message | Event]: ...
+    def time_ns(self) -> int: ...
     def enter(
         self,
         side: _Side,
@@ -286,6 +290,10 @@ class Feed:
         timeout: float | None = 10.0,
     ) -> Self: ...
     @staticmethod
+    def connect(
+        servers: str | Sequence[str], *, snapshots: str | None = None, timeout: float | None = 10.0
+    ) -> Feed: ...
+    @staticmethod
     def from_sheet(
         path: str | PathLike[str],
         *,
@@ -373,3 +381,36 @@ class Message:
     traded: int
     def __new__(cls, state: _Pickled, /) -> Self: ...
     def __getattr__(self, name: str) -> Any: ...  # noqa: ANN401 (each kind has its own fields)
+
+# These two exist only in a package that was built with the feature `backtest`.
+@final
+class Backtest:
+    def __new__(
+        cls,
+        flow: str | PathLike[str] | None = None,
+        *,
+        latency: float = 0.00005,
+        config: str | PathLike[str] | None = None,
+        symbols: Sequence[str] = ...,
+        keep: str | PathLike[str] | None = None,
+        progress: bool = True,
+        seconds: int | None = None,
+        rate: int | None = None,
+        seed: int | None = None,
+    ) -> Self: ...
+    def run(self, *engines: Callable[[Client], object], users: Sequence[str | None] | None = None) -> Outcome: ...
+
+@final
+class Outcome:
+    @property
+    def hash(self) -> str: ...
+    @property
+    def executions(self) -> dict[str, list[Any]]: ...
+    @property
+    def positions(self) -> dict[str, list[Any]]: ...
+    @property
+    def recorded_executions(self) -> int: ...
+    @property
+    def hits(self) -> int: ...
+    @property
+    def day(self) -> Path | None: ...

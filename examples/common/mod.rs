@@ -1,13 +1,17 @@
-//! What the example programs share: options as `--name value` pairs, and joining the venue.
+//! What the example programs share: options as `--name value` pairs, and joining the venue or a backtest.
 #![allow(dead_code)] // each program uses its part
 
+use rialto::backtest::{Backtest, Engine, Flow};
 use rialto_client::broker::{BrokerConfig, Gone};
+use rialto_client::net::{AnyPort, Port};
 use rialto_client::subscriber::FeedAddresses;
 use rialto_client::types::*;
 use rialto_client::{Client, Error, Event, Feed, Session};
 use std::io::Write;
 use std::net::SocketAddrV4;
+use std::path::PathBuf;
 use std::process::exit;
+use std::time::Duration;
 
 /// `println!` for somebody who may stop reading (`| head`): then the program ends.
 macro_rules! say {
@@ -77,10 +81,14 @@ pub fn price(text: &str) -> Option<Price> {
     parse_price(text)
 }
 
-/// `500ms`, `30s`, `5m` -> ns.
+/// `50us`, `500ms`, `30s`, `5m` -> ns.
 pub fn duration(text: &str) -> Option<u64> {
-    let units = [("ms", 1_000_000), ("s", 1_000_000_000), ("m", 60_000_000_000)];
+    let units = [("us", 1_000), ("ms", 1_000_000), ("s", 1_000_000_000), ("m", 60_000_000_000)];
     units.iter().find_map(|(unit, ns)| number(text.strip_suffix(unit)?)?.checked_mul(*ns))
+}
+
+pub fn path(text: &str) -> Option<PathBuf> {
+    Some(text.into())
 }
 
 pub fn address(text: &str) -> Option<SocketAddrV4> {
@@ -110,15 +118,40 @@ pub fn session(options: &mut Options, user: &str, user_key: &str) -> BrokerConfi
 }
 
 /// A client with this session, and the feed of `--feed-a`, `--feed-b`, `--repair` and `--interface`.
-pub fn open(options: &mut Options, config: BrokerConfig) -> Result<Client, Error> {
+pub fn open(mut options: Options, config: BrokerConfig) -> Result<Client, Error> {
     let groups = [
         options.get("feed-a", "239.192.0.1:9101", address),
         options.get("feed-b", "239.192.0.2:9102", address),
     ];
     let interface = options.get("interface", "127.0.0.1", |t| t.parse().ok());
     let repair = vec![options.get("repair", "127.0.0.1:9103", address)];
+    options.done();
     let feed = Feed::join(&FeedAddresses::new(groups, interface, repair), None)?;
     Ok(Client::new(Some(Session::open(config)?), Some(feed)))
+}
+
+/// Runs `trade` against the recorded orders in `file`, on a virtual clock, and prints the result: see docs/backtest.md. It takes
+/// `--latency`, `--config` and `--executions`.
+pub fn backtest(
+    mut options: Options,
+    file: PathBuf,
+    session: BrokerConfig,
+    symbols: Vec<Symbol>,
+    trade: impl FnOnce(Client<AnyPort>) -> Result<(), Error> + Send,
+) -> Result<(), Error> {
+    let mut backtest = Backtest::new(Flow::Recorded(file));
+    backtest.latency = Duration::from_nanos(options.get("latency", "50us", duration));
+    backtest.config = options.find("config", path);
+    backtest.symbols = symbols;
+    let executions = options.find("executions", path);
+    options.done();
+    let engine = Engine::new(|client| Ok(trade(client)?)).with_session(session);
+    let outcome = backtest.run(vec![engine]).unwrap_or_else(|error| fail(&error.to_string()));
+    say!("{outcome}");
+    if let Some(path) = executions {
+        outcome.executions_table().write_csv(std::fs::File::create(path)?)?;
+    }
+    Ok(())
 }
 
 /// Prints what happens to the session itself. Ends the program when another one has taken its login.
@@ -132,7 +165,7 @@ pub fn tell(event: &Event) {
 
 /// Says once that nothing has come from the gateway for 3 s: a program that only waits looks as if it hung. `waits_since` is the
 /// program's start, and `None` from the first answer on.
-pub fn tell_silence(client: &Client, waits_since: &mut Option<Nanos>) {
+pub fn tell_silence(client: &Client<impl Port>, waits_since: &mut Option<Nanos>) {
     let (Ok(session), Some(since)) = (client.session(), *waits_since) else { return };
     if session.counters().received > 0 {
         *waits_since = None;

@@ -5,8 +5,9 @@ use crate::events::{Event, Report};
 use crate::feed::{Book, Message, listings};
 use crate::polled::{Polled, async_events};
 use crate::values::{self, limit, name, side_word};
-use crate::{duration, exception};
+use crate::{BacktestEnded, duration, exception};
 use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple};
 use rialto_client::broker::OwnOrder;
@@ -29,9 +30,29 @@ pub struct Client {
     inner: Polled<Inner>,
     /// Those of the sheet.
     accounts: AccountNumbers,
+    /// It is in a backtest.
+    is_virtual: bool,
 }
 
 impl Client {
+    pub fn of(inner: Inner, accounts: AccountNumbers) -> Client {
+        Client { is_virtual: inner.is_virtual(), inner: Polled::new(inner), accounts }
+    }
+
+    /// The next event of a backtest. The other engines need the interpreter whenever virtual time passes, so it is given away.
+    fn poll_virtual(&self, py: Python<'_>, timeout: Duration) -> PyResult<Option<ClientEvent>> {
+        let poll = |it: &mut Inner| match it.has_ended() {
+            true => None,
+            false => Some(it.poll(timeout)),
+        };
+        let event = self.with(py, |it| Ok(py.detach(|| poll(it))))?;
+        // Ctrl-C, while the backtest had the thread.
+        if let Some(error) = PyErr::take(py) {
+            return Err(error);
+        }
+        event.ok_or_else(|| BacktestEnded::new_err("the backtest is over"))
+    }
+
     fn with<T>(
         &self,
         py: Python<'_>,
@@ -63,7 +84,7 @@ impl Client {
     #[new]
     #[pyo3(signature = (
         gateways=None, user=None, key=None, *, sheet=None, feed_a=None, feed_b=None, repair=None, sources=None,
-        snapshots=None, interface=None, interface_a=None, interface_b=None, path=None, cancel_on_disconnect=None,
+        feed_tcp=None, snapshots=None, interface=None, interface_a=None, interface_b=None, path=None, cancel_on_disconnect=None,
         keep_unsettled=None, **tuning
     ))]
     #[expect(clippy::too_many_arguments, reason = "keywords of Python")]
@@ -77,6 +98,7 @@ impl Client {
         feed_b: Option<&str>,
         repair: Option<&Value<'_>>,
         sources: Option<&Value<'_>>,
+        feed_tcp: Option<&Value<'_>>,
         snapshots: Option<&str>,
         interface: Option<&str>,
         interface_a: Option<&str>,
@@ -88,6 +110,7 @@ impl Client {
     ) -> PyResult<Client> {
         let list = |given: Option<&Value<'_>>| given.map(values::addresses).transpose();
         let (gateways, repair, sources) = (list(gateways)?, list(repair)?, list(sources)?);
+        let feed_tcp = list(feed_tcp)?;
         let sheet = sheet.map(Sheet::read).transpose().map_err(|error| exception(py, error))?;
         let mut settings = ClientSettings::default();
         settings.sheet = sheet.as_ref();
@@ -98,6 +121,7 @@ impl Client {
         settings.feed_b = feed_b;
         settings.repair = repair.as_deref();
         settings.sources = sources.as_deref();
+        settings.feed_tcp = feed_tcp.as_deref();
         settings.snapshots = snapshots;
         settings.interface = interface;
         settings.interface_a = interface_a;
@@ -107,15 +131,19 @@ impl Client {
         settings.keep_unsettled = keep_unsettled;
         settings.tuning = values::tuning(tuning)?;
         let inner = crate::waiting(py, || Inner::open(&settings))?;
-        let accounts = sheet.map(|sheet| sheet.accounts).unwrap_or_default();
-        Ok(Client { inner: Polled::new(inner), accounts })
+        Ok(Client::of(inner, sheet.map(|sheet| sheet.accounts).unwrap_or_default()))
     }
 
-    /// Receives, sends what is due, and returns the next event; `None` if none comes within `timeout` seconds.
+    /// Receives, sends what is due, and returns the next event; `None` if none comes within `timeout` seconds. After the end of
+    /// a backtest it raises `BacktestEnded`.
     #[pyo3(signature = (timeout=0.0))]
     fn poll(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Option<Py<PyAny>>> {
         let poll = |it: &mut Inner, sleep| it.owned().map(|()| it.poll(sleep));
-        self.inner.next(py, duration(timeout)?, poll)?.map(|event| object(py, event)).transpose()
+        let event = match self.is_virtual {
+            true => self.poll_virtual(py, duration(timeout)?)?,
+            false => self.inner.next(py, duration(timeout)?, poll)?,
+        };
+        event.map(|event| object(py, event)).transpose()
     }
 
     fn __iter__(this: Py<Self>) -> Py<Self> {
@@ -123,11 +151,27 @@ impl Client {
     }
 
     fn __next__(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
-        if self.closed()? { Ok(None) } else { self.poll(py, None) }
+        if self.closed()? {
+            return Ok(None);
+        }
+        match self.poll(py, None) {
+            Err(error) if error.is_instance_of::<BacktestEnded>(py) => Ok(None),
+            polled => polled,
+        }
     }
 
     fn __aiter__<'py>(this: &Bound<'py, Self>) -> PyResult<Value<'py>> {
+        if this.get().is_virtual {
+            return Err(PyTypeError::new_err(
+                "asyncio has no virtual clock: in a backtest, use `for` or `poll`",
+            ));
+        }
         async_events(this, this.get().fds(this.py())?, PERIOD)
+    }
+
+    /// Nanoseconds since 1970 by a clock that never goes back. In a backtest it is the virtual time, so use it for all timers.
+    fn time_ns(&self, py: Python<'_>) -> PyResult<u64> {
+        self.with(py, |it| Ok(it.now().0))
     }
 
     /// Takes a new order, and returns its reference. Without a price it is a market order. The options are those of

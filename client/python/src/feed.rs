@@ -61,6 +61,22 @@ impl Feed {
         })
     }
 
+    /// Gets the feed over TCP, for a host without multicast. `servers`: `host:port` of each node.
+    #[staticmethod]
+    #[pyo3(signature = (servers, *, snapshots=None, timeout=10.0))]
+    fn connect(
+        servers: &Bound<'_, PyAny>,
+        snapshots: Option<&str>,
+        timeout: Option<f64>,
+    ) -> PyResult<Feed> {
+        let (list, options) = (values::addresses(servers)?, crate::options(timeout)?);
+        waiting(servers.py(), || {
+            let snapshots = snapshots.map(settings::snapshots).transpose()?;
+            let feed = rialto_client::Feed::connect(settings::feed_tcp(&list)?, snapshots);
+            Ok(Feed(Mutex::new(Some(Arc::new(Market::new(feed, options)?)))))
+        })
+    }
+
     /// Joins the feed that a member's sheet names, by its snapshot server or by `snapshots`.
     #[staticmethod]
     #[pyo3(signature = (path, *, snapshots=None, interface=None, sources=None, timeout=10.0))]

@@ -4,6 +4,8 @@
 
 #[macro_use]
 mod values;
+#[cfg(feature = "backtest")]
+mod backtest;
 mod broker;
 mod client;
 mod drop_copy;
@@ -12,7 +14,7 @@ mod feed;
 mod polled;
 mod queries;
 
-use pyo3::exceptions::{PyException, PyTimeoutError, PyValueError};
+use pyo3::exceptions::{PyBaseException, PyException, PyTimeoutError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::{create_exception, marker::Ungil};
 use rialto_client::Error as ClientError;
@@ -51,6 +53,12 @@ create_exception!(
     NotApplied,
     Error,
     "The message had no effect, and never will. It can be sent again."
+);
+create_exception!(
+    rialto,
+    BacktestEnded,
+    PyBaseException,
+    "`Client.poll` raises it when a backtest is over. Like `KeyboardInterrupt` it is no `Exception`. `Backtest.run` catches it."
 );
 
 fn exception(py: Python<'_>, error: impl Into<ClientError>) -> PyErr {
@@ -98,11 +106,14 @@ fn duration(seconds: Option<f64>) -> PyResult<Duration> {
 fn options(timeout: Option<f64>) -> PyResult<Options> {
     let mut options = Options::default();
     options.timeout = duration(timeout)?;
-    options.is_interrupted = || {
-        Python::try_attach(|py| py.check_signals().map_err(|error| error.restore(py)).is_err())
-            .unwrap_or(false)
-    };
+    options.is_interrupted = is_interrupted;
     Ok(options)
+}
+
+/// Runs Python's signal handlers. If one raises, its exception is left for `PyErr::fetch`.
+fn is_interrupted() -> bool {
+    Python::try_attach(|py| py.check_signals().map_err(|error| error.restore(py)).is_err())
+        .unwrap_or(false)
 }
 
 /// Order entry and market data for the rialto stock exchange: `Client` for engines, `Broker` and `Feed` for scripts.
@@ -110,7 +121,8 @@ fn options(timeout: Option<f64>) -> PyResult<Options> {
 mod rialto {
     #[pymodule_export]
     use super::{
-        Error, LoginRefused, NotApplied, NotOpen, NotReady, Overrun, Rejected, WindowFull,
+        BacktestEnded, Error, LoginRefused, NotApplied, NotOpen, NotReady, Overrun, Rejected,
+        WindowFull,
         broker::{Allowance, Broker, Order, Position},
         client::{Client, OpenOrder},
         drop_copy::{DropCopy, Execution},
@@ -118,6 +130,23 @@ mod rialto {
         feed::{Book, Feed, Level, Listing, Message},
         queries::{Balance, SymbolInfo},
     };
+
+    #[cfg(feature = "backtest")]
+    #[pymodule_export]
+    use super::backtest::{Backtest, Outcome};
+
+    #[cfg(not(feature = "backtest"))]
+    #[pyo3::pyfunction]
+    fn __getattr__(name: &str) -> pyo3::PyResult<()> {
+        Err(pyo3::exceptions::PyAttributeError::new_err(match name {
+            "Backtest" | "Outcome" => {
+                "this package was built without the exchange. For backtests, install it again with \
+                 pip install --force-reinstall -C build-args=--features=backtest ..."
+                    .into()
+            }
+            _ => format!("module 'rialto' has no attribute '{name}'"),
+        }))
+    }
 
     #[pymodule_export]
     #[expect(non_upper_case_globals, reason = "Python's name")]

@@ -306,7 +306,15 @@ def test_a_sheet_is_all_that_a_member_needs():
 def test_the_stubs_fit_the_package(tmp_path):
     typed = "examples/first_order.py", "examples/market_maker.py", "client/python/src/async_events.py"
     run(sys.executable, "-m", "mypy", "--strict", *(REPOSITORY / file for file in typed), cwd=tmp_path)
-    (tmp_path / "allowed").write_text("rialto.rialto\nrialto.__all__\nrialto.Message.__getattr__\n")
+    allowed = (
+        "rialto",
+        "__all__",
+        "Message.__getattr__",
+        "__getattr__",
+        "Backtest",
+        "Outcome",
+    )  # the suite `backtest` has these
+    (tmp_path / "allowed").write_text("".join(f"rialto.{name}\n" for name in allowed))
     run(
         sys.executable,
         "-m",
