@@ -28,7 +28,7 @@ shellcheck --external-sources "${shell[@]}"
 ruff check --no-cache .
 ruff format --no-cache --check .
 mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
-    examples/{certify,client}.py client/python/rialto.pyi interop/python/itchfeed_dump.py tests/sim.py \
+    examples/{backtest,certify,client}.py bench/python client/python/rialto.pyi interop/python/itchfeed_dump.py tests/sim.py \
     tests/suites/cases/users.py \
     tests/{cache,harness,runner} tests/booted/{image,guest,flow,appliance,trunk}.py
 
@@ -39,4 +39,4 @@ cargo clippy --workspace --exclude=rialto-{interop,loom,model,c,python} --all-ta
 cargo clippy -p rialto --no-default-features -- -D warnings
 cargo clippy -p rialto-interop -p rialto-loom --all-targets -- -D warnings # with the client without AF_XDP
 cargo clippy -p rialto-model -- -D warnings
-cargo clippy -p rialto-c -p rialto-python --all-targets -- -D warnings
+cargo clippy -p rialto-c -p rialto-python --features rialto-python/backtest --all-targets -- -D warnings

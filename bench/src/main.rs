@@ -4,6 +4,7 @@
 //! reference book, and says how long it took, under which conditions.
 
 mod auction;
+mod backtest;
 mod day;
 mod failover;
 mod host;
@@ -69,6 +70,8 @@ enum Command {
     Path(wire::path::PathArgs),
     /// Times `rialto replay` and the shadow on a day with a million resting orders, also beside another release
     Replay(replay::ReplayArgs),
+    /// Times a backtest beside `rialto replay`, and a strategy in Python beside nautilus_trader
+    Backtest(backtest::BacktestArgs),
     /// Times the report and the files of days with 3 and 30 million commands, beside a bare reading of the log
     Records(records::RecordsArgs),
     /// Times each feature through each interface, on a small and a large input, beside its floor; the worst first
@@ -153,6 +156,7 @@ fn main() -> ExitCode {
         Command::Core(args) => scope::command::run(&args),
         Command::Path(args) => wire::path::run(&args),
         Command::Replay(args) => replay::run(&args),
+        Command::Backtest(args) => backtest::run(&args),
         Command::Records(args) => records::run(&args),
         Command::Interfaces(args) => interfaces::run(&args),
         Command::Stream(args) => write_stream(&args),

@@ -94,7 +94,7 @@ pub fn run(args: &RecordsArgs) -> std::result::Result<(), String> {
 }
 
 /// Makes a day in `place`, and returns its directory.
-fn fill(place: &Path, commands: u64) -> Result<PathBuf> {
+pub fn fill(place: &Path, commands: u64) -> Result<PathBuf> {
     let mut filler =
         Filler::open(&Config::load(&place.join("rialto.toml"))?, SystemClock::new(), 1)?;
     let day = filler.dir().to_path_buf();
@@ -190,7 +190,7 @@ fn record(name: &str, cost: Cost, commands: u64) -> Record {
 }
 
 /// A venue whose flow keeps some 100,000 orders open. Its ports on loopback are free now.
-fn configuration() -> Result<String> {
+pub fn configuration() -> Result<String> {
     let sockets = [(); 2].map(|()| std::net::UdpSocket::bind("127.0.0.1:0"));
     let [gateway, repair] = sockets.map(|socket| socket?.local_addr());
     let (gateway, repair) = (gateway?, repair?);

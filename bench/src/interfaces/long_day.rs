@@ -134,6 +134,10 @@ fn tools(stage: &mut Stage, venue: &Founded, day: &Path, reading: f64) -> Result
             "a firm's orders, days export",
             format!("days export --firm F000 --from {name} --to {name}"),
         ),
+        ("the feed as a file, days export", format!("days export {name} --format itch")),
+        ("the feed's books, feed --file", format!("feed --file data/{name} --quiet")),
+        ("a day without an engine, backtest", format!("backtest data/{name}")),
+        ("a day twice, rehearse", format!("rehearse {name}")),
         ("the feed's peaks, bandwidth", format!("bandwidth {name}")),
         ("one order, admin find", format!("admin find F00001:{} --day {name}", 1 + stage.draw(9))),
     ] {
