@@ -130,16 +130,16 @@ impl Front {
         ))
     }
 
-    /// Delivers what has arrived by `now`.
+    /// Delivers what has arrived by `now`. Returns when the next datagram reaches an engine or the venue.
     #[inline]
-    pub fn advance(&self, now: Nanos) {
-        self.network.advance(now.0);
+    pub fn advance(&self, now: Nanos) -> Option<Nanos> {
+        self.network.advance(now.0).map(Nanos)
     }
 
-    /// The same. Returns when the next datagram reaches an engine or the venue: `now` if one waits for the venue.
+    /// The same, but `now` if a datagram waits for the venue.
     #[inline]
     pub fn next_arrival(&self, now: Nanos) -> Option<Nanos> {
-        let next = self.network.advance(now.0).map(Nanos);
+        let next = self.advance(now);
         if self.gateway.is_ready() { Some(now) } else { next }
     }
 

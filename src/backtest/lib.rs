@@ -86,7 +86,7 @@ pub enum Flow {
 pub struct Backtest {
     /// The orders of everybody else.
     pub flow: Flow,
-    /// How long a datagram takes from an engine to the venue, and as long again on the way back. At most 1 s. The default is 50 us.
+    /// How long a datagram takes from an engine to the venue, and as long again on the way back. At most 400 ms. The default is 50 us.
     pub latency: Duration,
     /// A venue's `rialto.toml`, for its symbols, rules, fees and limits. `None`: a stored day keeps its own, and other flow gets a
     /// market with all order types, and without fees or bands.

@@ -26,6 +26,22 @@ pub(crate) struct Logs {
     is_kept: bool,
     /// Bytes of both logs when room was last made.
     made_room_at: u64,
+    /// It is dropped after the node.
+    unfinished: Unfinished,
+}
+
+/// The directories of a day that is to be kept. They are removed if the backtest fails.
+struct Unfinished(Vec<PathBuf>);
+
+impl Drop for Unfinished {
+    fn drop(&mut self) {
+        self.0.iter().for_each(|dir| _ = std::fs::remove_dir_all(dir));
+    }
+}
+
+/// The lock that a failed backtest leaves does not count.
+fn is_in_use(dir: &Path) -> bool {
+    dir.read_dir().is_ok_and(|entries| entries.flatten().any(|entry| entry.file_name() != "lock"))
 }
 
 impl Logs {
@@ -38,7 +54,7 @@ impl Logs {
     ) -> Result<(Logs, NodeLinks), BacktestError> {
         let (storage, dir): (Arc<dyn Storage>, &Path) = match keep {
             // A venue would take a backtest in its data directory for its own last day.
-            Some(dir) if dir.read_dir().is_ok_and(|mut names| names.next().is_some()) => {
+            Some(dir) if is_in_use(dir) => {
                 return invalid(format!("{} is not empty: name a new directory", dir.display()));
             }
             Some(dir) => (files(), dir),
@@ -56,12 +72,14 @@ impl Logs {
             hot_segments_max: SEGMENTS + first_bytes / SEGMENT_BYTES as usize,
         };
         let now = clock.now();
-        let mut recovered =
-            RecoveredDay::open(Day::open(&spec, now)?, CommitPolicy::Memory, &[], now)?;
+        let day = Day::open(&spec, now)?;
+        let dirs = [day.dir(), day.hot_dir()].into_iter().filter(|_| keep.is_some());
+        let unfinished = Unfinished(dirs.map(PathBuf::from).collect());
+        let mut recovered = RecoveredDay::open(day, CommitPolicy::Memory, &[], now)?;
         recovered.genesis_or(genesis)?;
         let times = &mut StartTimes::new(clock.clone());
         let (node, links) = Node::start(recovered, Some(GATEWAY_RING_SLOTS), times)?;
-        let mut logs = Logs { node, is_kept: keep.is_some(), made_room_at: 0 };
+        let mut logs = Logs { node, is_kept: keep.is_some(), made_room_at: 0, unfinished };
         logs.prepare(now);
         Ok((logs, links))
     }
@@ -133,7 +151,7 @@ impl Logs {
     }
 
     /// Ends the day's files. Returns its directory if it is kept.
-    pub fn close(self) -> Result<Option<PathBuf>, BacktestError> {
+    pub fn close(mut self) -> Result<Option<PathBuf>, BacktestError> {
         let Node { day, inbound, engine, archiver, preparer, status, .. } = self.node;
         drop((inbound, engine, archiver, preparer));
         if !self.is_kept {
@@ -145,6 +163,7 @@ impl Logs {
             None => day.seal()? && day.retire_hot()?,
         };
         if is_whole {
+            self.unfinished.0.clear();
             Ok(Some(dir))
         } else {
             invalid(format!("{} cannot be written whole", dir.display()))

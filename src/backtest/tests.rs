@@ -210,6 +210,28 @@ fn timers_go_by_the_virtual_clock_and_every_kind_of_loop_ends() {
 }
 
 #[test]
+fn it_ends_although_orders_are_on_their_way() {
+    let restless = Engine::new(|mut client| {
+        while !client.has_ended() {
+            client.poll(Duration::from_millis(50));
+            let _ = client.enter(&Order::buy(alph(), 1).limit(Price(100)));
+        }
+        Ok(())
+    });
+    let mut backtest = synthetic(2);
+    backtest.latency = Duration::from_millis(400);
+    assert!(backtest.run(vec![restless]).is_ok());
+}
+
+#[test]
+fn a_backtest_that_fails_keeps_no_day() {
+    let (dir, mut backtest) = (TempDir::new().unwrap(), synthetic(2));
+    backtest.keep = Some(dir.path().into());
+    assert!(backtest.run(vec![Engine::new(|_| Err("broken".into()))]).is_err());
+    assert!(backtest.run(Vec::new()).unwrap().day.is_some());
+}
+
+#[test]
 fn an_engine_that_fails_ends_the_backtest_and_one_that_leaves_loses_its_orders() {
     let failing = Engine::new(|_| Err("out of luck".into()));
     let error = synthetic(5).run(vec![quoting(), failing]).unwrap_err();

@@ -25,8 +25,8 @@ use rialto_path::board::SessionBoard;
 use rialto_path::timer::Timer;
 use std::time::Duration;
 
-/// A login needs two round trips within the client's time limit.
-const LATENCY_MAX: Duration = Duration::from_secs(1);
+/// A round trip must be shorter than the session timeout of 1 s.
+const LATENCY_MAX: Duration = Duration::from_millis(400);
 /// Steps between two looks at the host's clock and at interruptions.
 const STEPS_PER_LOOK: u64 = 1_024;
 
@@ -57,7 +57,7 @@ impl World {
     pub fn open(backtest: &Backtest, users: &[Option<User>]) -> Result<World, BacktestError> {
         if backtest.latency > LATENCY_MAX {
             return invalid(format!(
-                "the latency is {:?}, and must be at most 1s",
+                "the latency is {:?}, and must be at most {LATENCY_MAX:?}",
                 backtest.latency
             ));
         }
@@ -145,11 +145,9 @@ impl World {
     pub fn step(&mut self, until: Nanos) -> Result<(), BacktestError> {
         let now = self.clock.now();
         if let Some(ends) = self.ends {
-            self.set_time(if now < ends {
-                until.min(self.next_arrival()).min(ends)
-            } else {
-                until
-            });
+            // The venue reads no more, so a datagram that waits for it must not hold the clock.
+            let arrival = self.front.as_ref().and_then(|front| front.advance(now)).unwrap_or(NEVER);
+            self.set_time(if now < ends { until.min(arrival).min(ends) } else { until });
             return Ok(());
         }
         let deadline = self.timer.as_ref().and_then(Timer::deadline).unwrap_or(NEVER);
@@ -213,7 +211,7 @@ impl World {
             }
         }
         if *latency_ns == 0 {
-            front.iter().for_each(|front| front.advance(now));
+            front.iter().for_each(|front| _ = front.advance(now));
         }
         Ok(())
     }

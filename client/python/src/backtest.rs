@@ -49,7 +49,7 @@ impl Backtest {
             },
         });
         backtest.latency = Duration::try_from_secs_f64(latency)
-            .map_err(|_| PyValueError::new_err("latency: must be 0 to 1 seconds"))?;
+            .map_err(|_| PyValueError::new_err("latency: must be 0 to 0.4 seconds"))?;
         backtest.config = config;
         backtest.symbols =
             symbols.iter().map(|symbol| name("symbols", symbol)).collect::<PyResult<_>>()?;
@@ -101,6 +101,10 @@ fn call(
             "asyncio has no virtual clock: an engine of a backtest cannot be `async`",
         )
         .into()),
+        Ok(result) if result.hasattr("gi_frame")? || result.hasattr("ag_frame")? => {
+            Err(PyTypeError::new_err("an engine cannot be a generator: take `yield` out of it")
+                .into())
+        }
         Ok(_) => Ok(()),
     }
 }
