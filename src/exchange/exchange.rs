@@ -109,6 +109,7 @@ impl Exchange {
             },
             has_trading: genesis.trading.any(),
             seed: genesis.hash_seed,
+            drawn_as: Vec::new(),
             aside: Aside::new(genesis, genesis.rules()?),
             agenda: Agenda {
                 due: Due::new(genesis.symbols_max()),
@@ -364,6 +365,12 @@ impl Exchange {
     pub fn last_price(&self, locate: Locate) -> Option<Price> {
         let last = self.state.market.get(locate)?.last;
         (last.0 > 0).then_some(last)
+    }
+
+    /// For a rehearsal: each symbol, in order, gets the random ends of calls that the locate at its place in `locates` would get.
+    /// No log or snapshot has this, so a venue must not call it.
+    pub fn draw_ends_as(&mut self, locates: Vec<Locate>) {
+        self.state.drawn_as = locates;
     }
 
     /// The cross of a symbol's call, `O`, `H` or `C`, until its auction is complete; `None` without one. O(1).

@@ -7,7 +7,7 @@ import sys
 import pandas as pd
 import pytest
 import rialto as package
-from harness import REPOSITORY, Venue, config, program, rialto, run
+from harness import REPOSITORY, Venue, config, program, rialto, run, until
 from harness.founded import Founded
 
 HOUR = REPOSITORY.parent / "shared/data/aapl_2012-06-21_0930-1030_commands.csv.gz"
@@ -123,12 +123,23 @@ def test_a_rehearsal_finds_only_what_the_configuration_changes():
         v.order("ALFA", "buy", "ALPH", 10, "10.05")
         v.order("ALFA", "buy", "ALPH", 40, "9.99")
         act("bust", 3)
+        act("hold", "BETA")
+        v.order("BRVO", "sell", "BETA", 1, "25.00")
+        v.order("ALFA", "buy", "BETA", 1, "25.00")
+        act("uncross", "BETA")
+        until("the auction", lambda: "BETA" in rialto("log", max(v.home.glob("data/2*")), "--trades"))
         v.start(NOON + 2 * DAY, says="^ended")
         day = sorted(v.home.glob("data/2*"))[1]
 
         assert rialto("rehearse", day.name, "--config", file).startswith("no difference in ")
         assert result("backtest", day)["hash"] == result("replay", day)["state_hash"]
         assert package.Backtest(day).run(follower).executions["price"] == [10.01]
+
+        # The random end of BETA's call must not follow its place.
+        listed = symbols.read_text()
+        symbols.write_text(listed.replace("ALPH,", "AAAA,New,5.00\nALPH,"))
+        assert not result("rehearse", day.name, "--config", file)["differs"]
+        symbols.write_text(listed)
 
         own = file.read_text()
         file.write_text(own + '[fees]\naccount = "10000002"\n[[fees.schedule]]\nname = "ALL"\nremove = "0.01"\n')

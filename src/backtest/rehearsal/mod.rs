@@ -8,7 +8,7 @@ mod tally;
 
 use crate::error::BacktestError;
 use crate::progress::Progress;
-use crate::stored::{Adapter, Busted, StoredDay};
+use crate::stored::{Adapter, Busted, KEEPS_HOURS, StoredDay};
 use crate::table::{Cell, Table};
 use rialto_base::types::text::time_of_day;
 use rialto_base::types::*;
@@ -81,6 +81,7 @@ pub fn rehearse(
         )?,
         rehearsal: Market::open(&other, commands.genesis(), day.begun(), Busted::of(&day)?)?,
     };
+    markets.rehearsal.draw_ends_of(day.genesis());
     let (midnight, mut progress) =
         (day.genesis().midnight, Progress::new(shows_progress, commands.count()));
     let mut first = markets.differ().then(|| (commands.genesis(), day.begun().since(midnight)));
@@ -116,6 +117,7 @@ pub fn rehearse(
             "an earlier release began this day. The rehearsal has the rules of this one".into(),
         );
     }
+    notes.push(KEEPS_HOURS.into());
     if !is_over {
         notes.push("the day has not ended, so it leaves no orders to the next one yet".into());
     }

@@ -6,7 +6,7 @@ use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_exchange::command::Command;
 use rialto_exchange::event::{CanceledBy, Event, EventBody, EventSink};
-use rialto_exchange::genesis::{GenesisError, StoredGenesis};
+use rialto_exchange::genesis::{Genesis, GenesisError, StoredGenesis};
 use std::collections::BTreeMap;
 
 pub(super) struct Market {
@@ -93,6 +93,16 @@ impl Market {
         };
         market.apply(seq, time, &Command::Genesis(genesis.bytes()));
         Ok(market)
+    }
+
+    /// Lets each symbol's calls end as they did on `day`. Their random part follows the locate, which a new listing moves.
+    pub fn draw_ends_of(&mut self, day: &Genesis) {
+        let of_day = BTreeMap::from_iter(day.symbols.iter().map(|spec| spec.symbol).zip(1..));
+        let own = self.exchange.genesis().symbols.iter().zip(1..);
+        // Those that acts add follow.
+        let added = (day.symbols.len() + 1..=day.symbols_max()).map(|locate| locate as u16);
+        let locates = own.map(|(spec, own)| *of_day.get(&spec.symbol).unwrap_or(&own)).chain(added);
+        self.exchange.draw_ends_as(locates.map(Locate).collect());
     }
 
     pub fn apply(&mut self, seq: Seq, time: Nanos, command: &Command<'_>) {

@@ -7,7 +7,7 @@ use crate::error::{BacktestError, invalid};
 use crate::ledger::Ledger;
 use crate::logs::Logs;
 use crate::members::seat_engines;
-use crate::stored::{Adapter, Commands, StoredDay};
+use crate::stored::{Adapter, Commands, KEEPS_HOURS, StoredDay};
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::Exchange;
@@ -39,6 +39,13 @@ pub(super) fn plan(
         false => None,
     };
     let commands = day.commands()?;
+    let mut notes = Vec::from_iter(config.map(|_| KEEPS_HOURS.to_string()));
+    if !wanted.is_empty() && listed.iter().any(|symbol| !wanted.contains(symbol)) {
+        notes.push("a stored day is played with all its symbols".into());
+    }
+    notes.extend(
+        users.iter().flatten().map(|user| format!("left out: all that {user} sent on that day")),
+    );
     Ok(Plan {
         genesis,
         date: day.name().into(),
@@ -47,7 +54,7 @@ pub(super) fn plan(
         hours: None,
         seats,
         commands: commands.count(),
-        source: Box::new(DaySource { commands, adapter, is_finished: false }),
+        source: Box::new(DaySource { commands, adapter, is_finished: false, notes }),
     })
 }
 
@@ -56,6 +63,7 @@ struct DaySource {
     /// `None` while the market is the day's own.
     adapter: Option<Adapter>,
     is_finished: bool,
+    notes: Vec<String>,
 }
 
 impl Source for DaySource {
@@ -116,6 +124,6 @@ impl Source for DaySource {
 
     fn notes(&self) -> Vec<String> {
         let adapted = self.adapter.iter().flat_map(Adapter::notes);
-        self.commands.notes().into_iter().chain(adapted).collect()
+        self.notes.iter().cloned().chain(self.commands.notes()).chain(adapted).collect()
     }
 }

@@ -87,6 +87,7 @@ pub(super) fn plan(
         ));
     }
     let mut genesis = configured.unwrap_or_else(|| survey::open_market(&played, Nanos(DATE * DAY)));
+    survey::add_references(&mut genesis, &played);
     genesis.day_of_year = gregorian::day_of_year(DATE);
     genesis.capacities.orders_max =
         genesis.capacities.orders_max.max(survey::orders_needed(found()));

@@ -4,8 +4,9 @@
 
 use crate::error::BacktestError;
 use rialto_base::types::*;
-use rialto_exchange::genesis::{Capacities, Genesis, Reference, SymbolSpec, Trading};
+use rialto_exchange::genesis::{Capacities, Genesis, Reference, SymbolSpec, Trading, ladders};
 use rialto_load::flow::{FlowCommand, FlowOp};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// One cent.
 const TICK: u32 = 100;
@@ -100,17 +101,11 @@ pub(super) fn open_market(
             protection: SymbolSpec::DEFAULT_PROTECTION,
         }
     };
-    let specs = Vec::from_iter(symbols.iter().map(spec));
-    let references = (1..).zip(symbols).zip(&specs).filter_map(|((at, (_, found)), spec)| {
-        let price = found.as_ref()?.price.clamp(spec.price_min, spec.price_max);
-        Some(Reference { locate: Locate(at), price, configured: price })
-    });
     Genesis {
         midnight,
         feed_name: Alpha(*b"BTEST "),
         capacities: Capacities { orders_max: 1, price_pages_max: 256 },
-        references: references.collect(),
-        symbols: specs,
+        symbols: symbols.iter().map(spec).collect(),
         trading: Trading {
             icebergs: true,
             hidden: true,
@@ -120,4 +115,24 @@ pub(super) fn open_market(
         },
         ..Genesis::empty()
     }
+}
+
+/// Gives each symbol without a reference price the first one of its flow, as the day before would have.
+pub(super) fn add_references(genesis: &mut Genesis, symbols: &[(Symbol, Option<SurveyedSymbol>)]) {
+    let prices = BTreeMap::from_iter(
+        symbols.iter().filter_map(|(symbol, found)| Some((*symbol, found.as_ref()?.price))),
+    );
+    let has_one = BTreeSet::from_iter(genesis.references.iter().map(|reference| reference.locate));
+    let listed = (1..)
+        .map(Locate)
+        .zip(&genesis.symbols)
+        .zip(ladders(&genesis.symbols, &genesis.tick_ranges));
+    let lacking = listed.filter(|((locate, _), _)| !has_one.contains(locate));
+    genesis.references.extend(lacking.filter_map(|((locate, spec), ladder)| {
+        let price = ladder
+            .price(ladder.ceil(*prices.get(&spec.symbol)?))
+            .clamp(spec.price_min, spec.price_max);
+        Some(Reference { locate, price, configured: Price(0) })
+    }));
+    genesis.references.sort_by_key(|reference| reference.locate);
 }

@@ -19,6 +19,9 @@ use rialto_replay::replay::{ReplayError, stored_genesis};
 use rialto_store::{DayView, FoundDay, LogIndex, all_days, files, is_day};
 use std::path::{Path, PathBuf};
 
+/// A note for each result with another configuration.
+pub(crate) const KEEPS_HOURS: &str = "the day keeps its own hours and throttling";
+
 pub(crate) struct StoredDay {
     dir: PathBuf,
     /// That of its directory, if that is a day's name.

@@ -12,6 +12,8 @@ pub(crate) fn shortly_after<S: EventSink>(
     locate: Locate,
     time: Nanos,
 ) -> Nanos {
+    let locate =
+        state.drawn_as.get(usize::from(locate.0).wrapping_sub(1)).copied().unwrap_or(locate);
     let delay = state.trading.calls().map(|rules| rules.delay(state.seed, out.command(), locate));
     time.max(state.agenda.usable).plus(delay.unwrap_or(0))
 }

@@ -91,6 +91,8 @@ pub(crate) struct State {
     /// [`Trading::any`].
     pub(crate) has_trading: bool,
     pub(crate) seed: u64,
+    /// See [`Exchange::draw_ends_as`](crate::Exchange::draw_ends_as). Empty in a venue.
+    pub(crate) drawn_as: Vec<Locate>,
     pub(crate) aside: Aside,
     pub(crate) agenda: Agenda,
     /// By locate - 1.
