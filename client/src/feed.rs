@@ -154,7 +154,7 @@ impl<P: Port> Feed<P> {
             _ if self.handler.finished() => return Ok(&self.books),
             _ if !is_heard && self.handler.ports().is_empty() => match self.handler.tcp_error() {
                 Some(SnapshotError::Refused(_)) => {
-                    "the feed's server refuses the login: check user and password, and ask whether the day has begun"
+                    "the feed's server refuses the login: check port, user and password, and ask whether the day has begun"
                 }
                 _ => {
                     "the feed's server does not answer: check its address, and ask whether this host is on the feed's list"

@@ -197,7 +197,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     let options = options(&a)?;
     let (handler, about) = match &a.tcp {
-        Some(servers) => (over_tcp(&a, servers, options)?, format!("feed over TCP from {servers}")),
+        Some(servers) => {
+            let without_login = servers.rsplit('@').next().unwrap_or_default();
+            (over_tcp(&a, servers, options)?, format!("feed over TCP from {without_login}"))
+        }
         None => on_lines(&a, options)?,
     };
     let view = view(&a, options.from)?;

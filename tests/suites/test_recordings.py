@@ -90,6 +90,11 @@ def test_a_standard_client_gets_the_feed_from_any_message_on(node):
         assert asyncio.run(first(100, sequence)) == sent[sequence - 1 : sequence + 99]
 
 
+def test_the_port_of_the_snapshots_is_not_taken_for_the_feed(node):
+    said = refusal("feed", "--tcp", "ANYONE:secret@127.0.0.1:9104", "--from", 1, "--seconds", 1)
+    assert "does not have the feed" in said and "secret" not in said
+
+
 def test_a_day_its_file_and_its_pcap_have_the_same_messages(node, day, tmp_path):
     (tmp_path / "packed").write_bytes(gzip.compress(day.read_bytes()))
     for n, source in enumerate([node.days()[0], tmp_path / "packed", export(node, node.days()[0], "pcap")]):

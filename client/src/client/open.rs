@@ -124,7 +124,7 @@ impl Client<AnyPort> {
         let (config, addresses) = (given.session()?, given.feed()?);
         let snapshots = given.snapshots.map(settings::snapshots).transpose()?;
         let over_tcp = given.feed_tcp.map(settings::feed_tcp).transpose()?.map(|servers| {
-            Feed::new(FeedHandler::over_tcp(servers, FeedOptions::default()), snapshots.clone())
+            Feed::new(FeedHandler::over_tcp(servers, FeedOptions::default()), snapshots)
         });
         let own = match (settings::own_address("interface", given.interface)?, &config, &addresses)
         {

@@ -95,7 +95,7 @@ pub enum SnapshotError {
     #[error("the server closed the connection too early")]
     Closed,
     /// What came is no SoupBinTCP, or no snapshot.
-    #[error("the server does not speak GLIMPSE 5.0 over SoupBinTCP")]
+    #[error("the server does not speak SoupBinTCP, or sends something else than was asked for")]
     Malformed,
     /// The snapshot belongs to another session, or to another venue.
     #[error("the snapshot belongs to another feed")]

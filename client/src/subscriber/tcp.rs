@@ -27,6 +27,8 @@ pub(super) struct TcpFeed {
     retry_at: Nanos,
     /// The connection's session, and the number of its next message. `None` until the login is accepted.
     place: Option<(SessionName, u64)>,
+    /// The server has said how far the lines are. That of the feed does so first.
+    is_feed: bool,
     packet: PacketBuilder<[u8; mold::PAYLOAD_BYTES_MAX]>,
     /// Why the last connection has ended, until another one is accepted.
     pub(super) error: Option<SnapshotError>,
@@ -44,6 +46,7 @@ impl TcpFeed {
             connection: None,
             retry_at: Nanos(0),
             place: None,
+            is_feed: false,
             packet,
             error: None,
         }
@@ -79,6 +82,7 @@ impl TcpFeed {
     fn close(&mut self, retry_at: Nanos) {
         self.connection = None;
         self.place = None;
+        self.is_feed = false;
         self.retry_at = retry_at;
     }
 
@@ -89,7 +93,8 @@ impl TcpFeed {
         arbiter: &mut Arbiter,
         listener: &mut impl FeedListener,
     ) -> Result<(bool, Option<()>), SnapshotError> {
-        let TcpFeed { servers, turn, wanted, connection, retry_at, place, packet, error } = self;
+        let TcpFeed { servers, turn, wanted, connection, retry_at, place, is_feed, packet, error } =
+            self;
         let connection = match connection {
             Some(connection) => connection,
             None if now < *retry_at => return Ok((false, None)),
@@ -101,7 +106,6 @@ impl TcpFeed {
         };
         connection.poll(now, |received| {
             if let Packet::LoginAccepted { session, sequence } = received {
-                *error = None;
                 *place = Some((session, sequence));
             }
             let Some((session, next)) = place else { return Ok(ControlFlow::Continue(())) };
@@ -111,6 +115,13 @@ impl TcpFeed {
                 arbiter.on_packet(Line::A, now, &bytes, listener);
             };
             match received {
+                Packet::Sequenced(_) | Packet::ServerHeartbeat | Packet::EndOfSession
+                    if !*is_feed =>
+                {
+                    return Err(SnapshotError::Refused(
+                        "that port does not have the feed, but perhaps snapshots".into(),
+                    ));
+                }
                 Packet::Sequenced(message) => {
                     packet.restart(*session, *next);
                     packet.push_bytes(message).then_some(()).ok_or(SnapshotError::Malformed)?;
@@ -118,8 +129,10 @@ impl TcpFeed {
                     arbiter.on_packet(Line::A, now, packet.packet(), listener);
                 }
                 // So the books do not count as current while older messages still come.
-                Packet::Debug(text) => {
-                    soup::next_in(text).into_iter().for_each(|on_lines| head(on_lines, HEARTBEAT))
+                Packet::Debug(text) if let Some(on_lines) = soup::next_in(text) => {
+                    *is_feed = true;
+                    *error = None;
+                    head(on_lines, HEARTBEAT);
                 }
                 Packet::ServerHeartbeat => head(*next, HEARTBEAT),
                 Packet::EndOfSession => {

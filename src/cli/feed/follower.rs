@@ -137,13 +137,12 @@ impl Follower {
             view.flush();
             complain(&line);
         }
-        let error = handler.tcp_error().map(ToString::to_string);
-        if let Some(line) = notices.of_tcp(error) {
+        if let Some(line) = notices.of_tcp(handler.tcp_error()) {
             view.flush();
             complain(&line);
         }
-        // A book that is drawn over and over says it itself.
-        if !(view.live && view.symbol.is_some()) {
+        // A book that is drawn over and over says it itself, and over TCP the line above has the cause.
+        if !(view.live && view.symbol.is_some()) && handler.tcp_error().is_none() {
             let lines = notices.due(now, standing, view.other.as_ref(), overflowed(handler));
             for line in lines.into_iter().chain(notices.of_path(handler.path_limit())) {
                 view.flush();
@@ -198,7 +197,7 @@ impl Drop for Follower {
             traded: view.whole.then_some((view.tape.shares, view.tape.busts)),
             overflowed: overflowed(&self.handler),
             path_limit: self.handler.path_limit(),
-            tcp_error: self.handler.tcp_error().map(ToString::to_string),
+            tcp_error: self.handler.tcp_error().cloned(),
             snapshot: match self.handler.snapshot() {
                 Some(SnapshotState::Taken { messages, next }) => Some((*messages, *next)),
                 _ => None,

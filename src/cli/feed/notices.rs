@@ -3,7 +3,7 @@
 use super::outcome::{no_connection, overflow, two_venues};
 use super::standing::Standing;
 use rialto_base::types::Nanos;
-use rialto_client::subscriber::{OtherVenue, PathLimit};
+use rialto_client::subscriber::{OtherVenue, PathLimit, SnapshotError};
 
 /// What was said on standard error, so that it is not said all the time.
 #[derive(Default)]
@@ -16,7 +16,7 @@ pub(super) struct Notices {
     other: bool,
     overflow: bool,
     path_limit: bool,
-    tcp_error: Option<String>,
+    lacks_connection: bool,
 }
 
 /// Lasting shorter than this it is not worth a line: a gap that is repaired.
@@ -64,9 +64,9 @@ impl Notices {
     }
 
     /// The line about a feed over TCP that has lost its connection, once until it has one again.
-    pub(super) fn of_tcp(&mut self, error: Option<String>) -> Option<String> {
-        let was_connected = std::mem::replace(&mut self.tcp_error, error).is_none();
-        self.tcp_error.as_deref().filter(|_| was_connected).map(no_connection)
+    pub(super) fn of_tcp(&mut self, error: Option<&SnapshotError>) -> Option<String> {
+        let was_told = std::mem::replace(&mut self.lacks_connection, error.is_some());
+        error.filter(|_| !was_told).map(no_connection)
     }
 
     /// The line about a path that drops long packets, once each time that it begins to.

@@ -3,7 +3,7 @@
 use super::standing::Standing;
 use rialto_base::types::SessionName;
 use rialto_base::types::text::grouped;
-use rialto_client::subscriber::{FeedCounters, OtherVenue, PathLimit};
+use rialto_client::subscriber::{FeedCounters, OtherVenue, PathLimit, SnapshotError};
 use std::fmt::Write as _;
 use std::io;
 
@@ -40,7 +40,7 @@ pub(super) struct Outcome {
     pub(super) overflowed: u64,
     pub(super) path_limit: Option<PathLimit>,
     /// Why a feed over TCP has no connection.
-    pub(super) tcp_error: Option<String>,
+    pub(super) tcp_error: Option<SnapshotError>,
     /// Messages of the snapshot that it began with, and the feed's first one behind it.
     pub(super) snapshot: Option<(u64, u64)>,
 }
@@ -200,10 +200,14 @@ pub(super) fn two_venues(other: &OtherVenue) -> String {
     )
 }
 
-pub(super) fn no_connection(error: &str) -> String {
-    format!(
-        "no connection to the feed's server: {error}. It answers only hosts that are on the feed's list"
-    )
+pub(super) fn no_connection(error: &SnapshotError) -> String {
+    let hint = match error {
+        SnapshotError::Closed => {
+            ". It does that when it stops, and to hosts that are not on the feed's list"
+        }
+        _ => "",
+    };
+    format!("no connection to the feed's server: {error}{hint}")
 }
 
 pub(super) fn overflow(packets: u64) -> String {

@@ -4,6 +4,7 @@ use super::itch::FeedFlow;
 use super::{CommandReader, FlowCommand};
 use crate::recording::{Found, Recording, RecordingError};
 use rialto_base::types::Symbol;
+use rialto_control::csv_table::FlowFileError;
 use std::path::Path;
 
 /// The commands of a file, as a stream. It ends after the first error.
@@ -20,7 +21,14 @@ impl FlowFile {
         Ok(FlowFile(match Recording::find(path, None)? {
             Found::Feed(recording) => Format::Feed(FeedFlow::new(recording)),
             Found::Text(text) => {
-                Format::Table(CommandReader::new(&path.display().to_string(), text)?)
+                let rows =
+                    CommandReader::new(&path.display().to_string(), text).map_err(|mut error| {
+                        if let FlowFileError::Line { what, .. } = &mut error {
+                            what.push_str(". It is no ITCH file or pcap either");
+                        }
+                        error
+                    });
+                Format::Table(rows?)
             }
         }))
     }

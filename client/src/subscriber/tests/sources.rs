@@ -30,7 +30,8 @@ fn only_named_sources_are_heard_also_after_joining_again() {
                 sender.send(addresses.group_a, |_| 1);
                 sender.flush();
             }
-            let Way::Lines(Lines { ports: [line_a, ..], .. }) = &mut feed.way else {
+            let crate::subscriber::Way::Lines(Lines { ports: [line_a, ..], .. }) = &mut feed.way
+            else {
                 panic!("it has joined")
             };
             let (mut senders, began) = (Vec::new(), monotonic_ns());

@@ -6,11 +6,13 @@ use rialto_base::wire::itch::{FeedMessage, MESSAGE_BYTES_MAX};
 use rialto_base::wire::soup::Packet;
 use rialto_exchange::event::{Event, EventHead};
 use rialto_path::feed_wait::RELEASED_COUNTER;
-use rialto_path::publisher::{Released, feed};
+use rialto_path::publisher::feed;
 use rialto_replay::replay::stored_genesis;
-use rialto_store::{DayView, LogIndex, ReadError, Reader, files, newest_days};
+use rialto_store::{Control, DayView, LogIndex, ReadError, Reader, files, newest_days};
 use std::io::{self, Error};
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Acquire;
 
 /// The search for a message ends so many events before it at most. The rest is read.
 const NEAR_EVENTS: u64 = 16_384;
@@ -29,7 +31,7 @@ pub(super) struct Cursor {
 
 /// The last message that has left on the lines.
 enum Sent {
-    Live(Released),
+    Live(Arc<Control>),
     /// Of a day whose memory is gone.
     Stored(u64),
 }
@@ -37,7 +39,7 @@ enum Sent {
 impl Sent {
     fn last(&self) -> u64 {
         match self {
-            Sent::Live(released) => released.get(),
+            Sent::Live(control) => control.counter(RELEASED_COUNTER).load(Acquire),
             Sent::Stored(last) => *last,
         }
     }
@@ -56,7 +58,7 @@ impl Cursor {
         let mut events = view.log(LogIndex::Event).reader().map_err(Error::other)?;
         let last_event = view.last(LogIndex::Event).map_err(Error::other)?;
         let sent = match view.control() {
-            Some(control) => Sent::Live(Released::in_page(control.clone(), RELEASED_COUNTER)),
+            Some(control) => Sent::Live(control.clone()),
             None => Sent::Stored(last_number(&mut events, last_event).map_err(Error::other)?),
         };
         let next = if (1..=sent.last()).contains(&from) { from } else { sent.last() + 1 };
