@@ -1,5 +1,7 @@
 """A first backtest: one engine at two latencies, on a synthetic hour. It draws the profit into backtest.png."""
 
+from typing import Literal
+
 import matplotlib.pyplot as plt
 import pandas as pd
 import rialto
@@ -7,22 +9,22 @@ import rialto
 SIZE, POSITION_MAX = 100, 500
 
 
+def join(client: rialto.Client, side: Literal["buy", "sell"], levels: list[rialto.Level], room: int) -> None:
+    """Keeps one order at the best of `levels`, while the position has room for it."""
+    price = levels[0].price if levels and room >= SIZE else None
+    own = [order for order in client.orders("ALPH") if order.side == side]
+    if own and own[0].price != price:
+        client.cancel(own[0].urn)
+    elif price and not own:
+        client.enter(side, "ALPH", SIZE, price, post_only=True)
+
+
 def engine(client: rialto.Client) -> None:
-    """Joins the best bid and the best offer of ALPH."""
     for _ in client:
-        if not client.is_settled():
-            continue
-        book, position = client.book("ALPH", 1, own=False), client.position("ALPH").shares
-        for side, levels, has_room in (
-            ("buy", book.bids, position + SIZE <= POSITION_MAX),
-            ("sell", book.asks, position - SIZE >= -POSITION_MAX),
-        ):
-            price = levels[0].price if levels and has_room else None
-            own = [order for order in client.orders("ALPH") if order.side == side]
-            if own and own[0].price != price:
-                client.cancel(own[0].urn)
-            elif price and not own:
-                client.enter(side, "ALPH", SIZE, price, post_only=True)
+        if client.is_settled():
+            book, position = client.book("ALPH", 1, own=False), client.position("ALPH").shares
+            join(client, "buy", book.bids, POSITION_MAX - position)
+            join(client, "sell", book.asks, POSITION_MAX + position)
 
 
 for latency in 0.000_05, 0.05:

@@ -2,10 +2,12 @@
 
 import sys
 import time
+from typing import Literal
 
 import rialto
 
 SIZE, POSITION_MAX = 100, 500
+SIDES: tuple[Literal["buy", "sell"], ...] = "buy", "sell"
 
 
 def engine(client: rialto.Client) -> None:
@@ -19,7 +21,7 @@ def engine(client: rialto.Client) -> None:
         if best == quoted and isinstance(event, rialto.Message):
             continue
         quoted, position, orders = best, client.position("ALPH").shares, client.orders("ALPH")
-        for side, price, room in ("buy", best[0], POSITION_MAX - position), ("sell", best[1], POSITION_MAX + position):
+        for side, price, room in zip(SIDES, best, (POSITION_MAX - position, POSITION_MAX + position), strict=True):
             own = next((order for order in orders if order.side == side), None)
             if own and own.price != price:
                 client.cancel(own.urn)
