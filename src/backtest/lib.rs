@@ -14,7 +14,7 @@
 //!         if let ClientEvent::Feed(FeedEvent::Message(update)) = event
 //!             && update.trade.is_some()
 //!             && client.is_settled()
-//!             && client.position(update.symbol)?.shares == 0
+//!             && client.position(update.symbol)?.shares() == 0
 //!         {
 //!             client.enter(&Order::buy(update.symbol, 1))?;
 //!         }
